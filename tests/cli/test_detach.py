@@ -22,6 +22,7 @@ from moorage.core.meta import Key
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import PODS
+from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods.orphans import live_runs
 
 
@@ -32,8 +33,8 @@ def data(tmp_path, moorage):
 
 
 def kill(data):
-    with open(os.pidfd_open(process_in(data, State.RUNNING)), "rb") as process:
-        signal.pidfd_send_signal(process.fileno(), signal.SIGKILL)
+    with open(pidfd_open(process_in(data, State.RUNNING)), "rb") as process:
+        pidfd_send_signal(process.fileno(), signal.SIGKILL)
         select.select([process], [], [])
 
 

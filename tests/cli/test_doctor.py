@@ -1,10 +1,12 @@
 """Missing prerequisites, as `moorage doctor`, `moorage demo` and `moorage up` report them."""
 
+import errno
 import json
 import os
 import shutil
 import signal
 import sys
+from unittest.mock import Mock
 
 import pytest
 from tests.cli.runner import run_moorage
@@ -68,3 +70,15 @@ def test_up_warns_and_still_serves(bare, tmp_path):
         assert up.log.read_text().startswith("warning: ")
         assert "bubblewrap mmdebstrap" in up.tail()
         assert up.stop() == 0
+
+
+def test_a_kernel_without_pidfd_is_reported(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(os, "pidfd_open", Mock(side_effect=OSError(errno.ENOSYS, "missing")), raising=False)
+    prerequisites.warn_about_machine(tmp_path)
+    assert "system calls: pods need memfd_create, pidfd_open" in capsys.readouterr().err
+
+
+def test_a_python_that_cannot_supervise_is_reported(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(sys, "executable", "/bin/false")
+    prerequisites.warn_about_machine(tmp_path)
+    assert "Python: /bin/false cannot supervise pods" in capsys.readouterr().err

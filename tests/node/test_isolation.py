@@ -248,7 +248,10 @@ async def test_source_replaced_by_a_symlink_is_not_mounted(tmp_path: Path) -> No
     """A pod could swap a subPath between the node's check and the mount."""
     (tmp_path / "swapped").symlink_to("/root")
     bound = ["--unshare-user", "--ro-bind", Source("/usr"), "/usr", "--ro-bind", Source(tmp_path / "swapped"), "/x"]
-    what = launch.LaunchSpec(bound, ["/usr/bin/true"], {}, (1, 1), tmp_path / "log", user=FIRST_OF_PODS)
+    supervisor = launch.install(tmp_path / "supervisor")
+    what = launch.LaunchSpec(
+        bound, ["/usr/bin/true"], {}, (1, 1), tmp_path / "log", user=FIRST_OF_PODS, supervisor=supervisor
+    )
     run = await launch.start(tmp_path / "run", what)
     await run.ended.wait()
     assert run.exit is not None

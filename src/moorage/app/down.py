@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 import select
 import signal
 from collections.abc import Sequence
@@ -13,6 +12,7 @@ from pathlib import Path
 from moorage.app.data_lock import LOCK, DataInUse, data_flag, lock_data
 from moorage.app.machine_state import State, process_in
 from moorage.core.errors import ExternalError, RefusedError
+from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods.orphans import live_runs, stop_orphans
 
 
@@ -39,11 +39,11 @@ def _terminate(data: Path, pid: int, timeout: float) -> None:
     if pid <= 0:
         fix = "Run `moorage down` there, with --data and its path to this directory"
         raise ExternalError(str(data), "is in use in another container or host", fix)
-    with contextlib.suppress(ProcessLookupError), open(os.pidfd_open(pid), "rb") as process:
+    with contextlib.suppress(ProcessLookupError), open(pidfd_open(pid), "rb") as process:
         # The descriptor stays bound to one process. It is the machine only if that PID still holds the lock now.
         if process_in(data, State.RUNNING) != pid:
             return
-        signal.pidfd_send_signal(process.fileno(), signal.SIGTERM)
+        pidfd_send_signal(process.fileno(), signal.SIGTERM)
         if not select.select([process], [], [], timeout)[0]:
             fix = f"It continues to stop. Run `moorage down {data_flag(data)}` again to wait longer"
             raise RefusedError(str(data), f"process {pid} has not stopped after {timeout:g} s", fix)

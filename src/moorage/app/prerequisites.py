@@ -16,6 +16,7 @@ from pathlib import Path
 
 from moorage.app.machine import IMAGES
 from moorage.core.errors import ExternalError
+from moorage.linux import check_calls
 from moorage.node.images.build import ImageBuildError, debian_sources
 from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.store import default_cache
@@ -104,6 +105,8 @@ def _checks(
     return [
         _program("bwrap", "bubblewrap", "runs pods"),
         *_user_namespaces(),
+        _interpreter(),
+        _kernel_calls(),
         *(_build_tools(to_build) if to_build else ()),
         *(_program(path, package, "the demo runs it") for path, package in programs.items()),
         *_disk_space([(default_cache(), images * _IMAGE_SPACE), (data, data_space)]),
@@ -123,21 +126,7 @@ def _user_namespaces() -> Iterator[Check]:
         argv = [unshare, "--user"]
     else:
         return
-    user = None if os.geteuid() else _NOBODY
-    try:
-        result = subprocess.run(  # noqa: S603 - fixed arguments
-            [*argv, "/bin/true"],
-            user=user,
-            group=user,
-            cwd="/",
-            capture_output=True,
-            text=True,
-            timeout=20,
-            check=False,
-        )
-        problem = (result.stderr.strip().rstrip(".") or f"exit status {result.returncode}") if result.returncode else ""
-    except (OSError, subprocess.TimeoutExpired) as error:
-        problem = str(error)
+    problem = _failure_of([*argv, "/bin/true"], user=None if os.geteuid() else _NOBODY)
     fix = (
         "Upgrade bubblewrap to 0.8 or later"
         if "Unknown option" in problem
@@ -145,6 +134,35 @@ def _user_namespaces() -> Iterator[Check]:
         "and kernel.apparmor_restrict_unprivileged_userns). A container must be privileged"
     )
     yield Check("user namespaces", not problem, problem or "available to unprivileged users", fix=fix)
+
+
+def _interpreter() -> Check:
+    """Start this Python as the node starts a container's supervisor: isolated, and without the environment."""
+    problem = _failure_of([sys.executable, "-I", "-S", "-c", "import ctypes"])
+    detail = f"{sys.executable} cannot supervise pods: {problem.splitlines()[-1]}" if problem else sys.executable
+    fix = "Install Moorage with a Python that has the ctypes module and starts without LD_LIBRARY_PATH"
+    return Check("Python", not problem, detail, fix=fix)
+
+
+def _kernel_calls() -> Check:
+    try:
+        check_calls()
+        problem = ""
+    except (OSError, ImportError) as error:
+        problem = f"pods need memfd_create, pidfd_open and pidfd_send_signal: {error}"
+    fix = "Use Linux 5.3 or later, and allow these calls in any seccomp filter"
+    return Check("system calls", not problem, problem or "memfd and pidfd are available", fix=fix)
+
+
+def _failure_of(argv: Sequence[str], user: int | None = None) -> str:
+    """Run a command with an empty environment. Return its error, or an empty string if it succeeds."""
+    try:
+        result = subprocess.run(  # noqa: S603 - fixed arguments
+            argv, user=user, group=user, cwd="/", env={}, capture_output=True, text=True, timeout=20, check=False
+        )
+    except (OSError, subprocess.TimeoutExpired) as error:
+        return str(error)
+    return (result.stderr.strip().rstrip(".") or f"exit status {result.returncode}") if result.returncode else ""
 
 
 def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Check]:

@@ -14,6 +14,7 @@ from cryptography import x509
 from moorage.core.errors import InputError
 from moorage.delegation.config import CertificateOptions
 from moorage.delegation.errors import invalid_client
+from moorage.linux import memfd_create
 
 from .bundles import Bundle, TrustBundles, svid_id
 from .ids import SpiffeId
@@ -89,7 +90,7 @@ class ServerTls:
     def _load(self, identity: bytes) -> None:
         context = self._new_context()
         # The ssl module loads keys only by path. A memory file keeps a Workload API key off the disk.
-        with os.fdopen(os.memfd_create("svid"), "wb") as file:
+        with os.fdopen(memfd_create("svid"), "wb") as file:
             file.write(identity)
             file.flush()
             context.load_cert_chain(f"/proc/self/fd/{file.fileno()}", password="")  # never prompt

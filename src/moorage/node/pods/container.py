@@ -16,6 +16,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods import shim
 from moorage.node.pods.state_files import read_state, report_damage
 
@@ -90,7 +91,7 @@ class Run:
     def follow(self, shim_pid: int) -> None:
         """Watch the supervisor, and set `exit` and `ended` when it exits."""
         try:
-            self._pidfd = os.pidfd_open(shim_pid)
+            self._pidfd = pidfd_open(shim_pid)
         except ProcessLookupError:
             self._gone(shim_pid)
             return
@@ -192,10 +193,10 @@ def alive(pid: int, ticks: int) -> bool:
 def send(pid: int, ticks: int, number: int) -> None:
     """Signal a process, unless it has exited or its PID was reused."""
     with contextlib.suppress(ProcessLookupError):
-        descriptor = os.pidfd_open(pid)
+        descriptor = pidfd_open(pid)
         try:
             if alive(pid, ticks):
-                signal.pidfd_send_signal(descriptor, number)
+                pidfd_send_signal(descriptor, number)
         finally:
             os.close(descriptor)
 

@@ -13,16 +13,18 @@ import shutil
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+from moorage import linux
 from moorage.core.errors import ExternalError
 from moorage.files import create_directory, write_if_changed
 from moorage.node.pods import shim
 from moorage.node.pods.container import SETUP_POLL, Run, read_running
 from moorage.node.pods.source import Source
 
-_SOURCES = ("shim.py", "stage.py")
+_SOURCES = (Path(shim.__file__), Path(shim.__file__).with_name("stage.py"), Path(linux.__file__))
 
 
 class StartError(ExternalError):
@@ -57,14 +59,15 @@ class LaunchSpec:
 def install(folder: Path) -> Path:
     """Copy the supervisor's source into `folder`, so that a package upgrade does not affect a running node."""
     create_directory(folder, 0o700)
-    for name in _SOURCES:
-        write_if_changed(folder / name, Path(shim.__file__).with_name(name).read_bytes(), 0o644)
-    return folder / _SOURCES[0]
+    for source in _SOURCES:
+        write_if_changed(folder / source.name, source.read_bytes(), 0o644)
+    return folder / _SOURCES[0].name
 
 
 async def start(folder: Path, launch: LaunchSpec, working_directory: str = "/") -> Run:
     """Start a container, and return once it is running or has failed. Raises StartError."""
     bwrap = _bubblewrap()
+    _require_kernel_calls()
     facts = _write_facts(folder, launch, working_directory)
     shim_pid = await _spawn(folder, launch.supervisor, _spec_memfd(launch, {**facts, "bwrap": bwrap}))
     run = Run(folder, launch.environment, launch.identity, working_directory, running=read_running(folder))
@@ -80,6 +83,14 @@ def _bubblewrap() -> str:
     if found is None:
         raise StartError("bwrap", "is not installed", "apt-get install bubblewrap")
     return os.path.realpath(found)
+
+
+def _require_kernel_calls() -> None:
+    """Refuse to start a container that the node could neither watch nor stop."""
+    try:
+        linux.check_calls()
+    except OSError as error:
+        raise StartError("memfd and pidfd calls", str(error), "Run `moorage doctor`") from error
 
 
 def _write_facts(folder: Path, launch: LaunchSpec, working_directory: str) -> dict[str, Any]:
@@ -106,7 +117,7 @@ def _spec_memfd(launch: LaunchSpec, facts: Mapping[str, Any]) -> int:
         "command": list(launch.command),
         "environment": dict(launch.environment),
     }
-    spec_fd = os.memfd_create("spec", os.MFD_CLOEXEC)
+    spec_fd = linux.memfd_create("spec")
     with open(spec_fd, "w", closefd=False) as out:
         json.dump(spec, out)
     return spec_fd
@@ -142,7 +153,8 @@ def _spawn_process(folder: Path, supervisor: Path, ends: tuple[int, int]) -> int
     null = _high(os.open(os.devnull, os.O_RDWR | os.O_CLOEXEC))
     high, spec_fd = map(_high, ends)
     try:
-        return os.posix_spawn(
+        spawn = partial(
+            os.posix_spawn,
             sys.executable,
             [sys.executable, "-I", "-S", str(supervisor), str(folder)],
             {"LANG": "C.UTF-8"},
@@ -154,8 +166,11 @@ def _spawn_process(folder: Path, supervisor: Path, ends: tuple[int, int]) -> int
                 (os.POSIX_SPAWN_DUP2, lock, shim.LOCK_FD),
                 (os.POSIX_SPAWN_DUP2, spec_fd, shim.SPEC_FD),
             ],
-            setsid=True,
         )
+        try:
+            return spawn(setsid=True)
+        except NotImplementedError:  # as in conda's builds; the supervisor then creates the session itself
+            return spawn()
     finally:
         for descriptor in (high, spec_fd, errors, null, lock):
             os.close(descriptor)

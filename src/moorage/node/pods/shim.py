@@ -153,7 +153,8 @@ class Supervisor:
 
     def _start(self) -> tuple[subprocess.Popen[bytes], dict[int, str]]:
         enter = self._entrance()
-        arguments = os.memfd_create("arguments")
+        calls = os if hasattr(os, "memfd_create") else _load("linux")
+        arguments = calls.memfd_create("arguments")
         os.write(arguments, b"".join(item.encode(errors="surrogateescape") + b"\0" for item in self.spec["arguments"]))
         os.lseek(arguments, 0, os.SEEK_SET)
         (out, out_end), (err, err_end), (status, status_end) = os.pipe(), os.pipe(), os.pipe()
@@ -178,7 +179,7 @@ class Supervisor:
         """Return the child's pre-exec function, and rewrite mount sources to their staged paths."""
         words, user = self.spec["arguments"], self.spec["user"]
         sources = [(str(index), words[index], words[index - 1].endswith("-try")) for index in self.spec["sources"]]
-        stage = _stage() if user is not None else None
+        stage = _load("stage") if user is not None else None
         if stage is not None:
             for name, _, _ in sources:
                 words[int(name)] = f"{stage.STAGE}/{name}"
@@ -238,9 +239,9 @@ class Supervisor:
             return False
 
 
-def _stage() -> Any:
-    """Load `stage.py` by path, because Moorage is not importable here."""
-    spec = importlib.util.spec_from_file_location("stage", os.path.join(os.path.dirname(__file__), "stage.py"))
+def _load(name: str) -> Any:
+    """Load a module that was installed beside this file, because Moorage is not importable here."""
+    spec = importlib.util.spec_from_file_location(name, os.path.join(os.path.dirname(__file__), f"{name}.py"))
     assert spec is not None
     assert spec.loader is not None
     module = importlib.util.module_from_spec(spec)
@@ -267,6 +268,8 @@ def _unmoved(_number: int, _frame: object) -> None:
 
 def main() -> None:
     folder = sys.argv[1]
+    if os.getsid(0) != os.getpid():
+        os.setsid()
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, _unmoved)
     for descriptor in (READY_FD, LOCK_FD, SPEC_FD):
