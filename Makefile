@@ -4,7 +4,7 @@ SHELL := /bin/bash -euo pipefail
 UV := .tools/bin/uv
 PY := .venv/bin/python
 # Prefer the system Python: the operator's image uses it, and builds without PGO (pyenv's default) run 50% longer.
-PYTHON ?= $(firstword $(wildcard /usr/bin/python3.1[123]) $(shell command -v python3))
+PYTHON ?= $(firstword $(wildcard /usr/bin/python3.1[1234]) $(shell command -v python3))
 # One more pytest worker than cores, because workers spend about a third of their time waiting for servers.
 JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
@@ -86,7 +86,7 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 
 acceptance: .venv/.ready  ## run the slow suites, and the tests on other releases (needs root; not in CI)
 	@$(APT) $(TEST_SERVERS) python3-venv haproxy $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV)
-	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud
+	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud python
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/pythons.py)
@@ -108,7 +108,7 @@ soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-e
 	@$(PY) tools/keycloak.py
 	@$(PY) -m pytest -m "soak and not acceptance" $(or $(TESTS),tests/delegation/soak tests/e2e)
 
-pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 and 3.13 (fetched once, cached)
+pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (fetched once, cached)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
 
 check: .venv/.ready  ## check formatting, lint, types, import layers and generated files

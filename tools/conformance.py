@@ -113,6 +113,7 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "helm": CondaPackages("helm", "3.19.0", ("kubernetes-helm=3.19.0",)),
     "actionlint": CondaPackages("actionlint", "1.7", ("actionlint=1.7",)),
     "rabbitmq": CondaPackages("rabbitmq", "4.2.5", ("rabbitmq-server=4.2.5",)),
+    "python": CondaPackages("python", "3.14.8", ("python=3.14.8",)),
     # SPIRE's SQLite driver needs cgo. OPA has the same flags, so that both share compiled packages.
     "spire": GoModule("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
     "opa": GoModule("opa", "1.22.3", {"opa": "github.com/open-policy-agent/opa"}, UNOPTIMIZED, cgo=True),
@@ -120,7 +121,7 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
     "gophercloud": _own_program("gophercloud-client"),
 }
-ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud")
+ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud", "python")
 
 
 def main(names: list[str]) -> int:

@@ -1,7 +1,8 @@
 """Run mypy and part of the test suite on the supported Python versions that this machine lacks.
 
-CPython builds come from Maven Central. `~/.cache/moorage/python-<version>` holds the interpreter, a virtual environment
-keyed by `locks/dev.txt` and a mypy cache shared between checkouts. A failed build leaves nothing behind.
+CPython builds come from Maven Central, and the newest from conda-forge. `~/.cache/moorage/python-<version>` holds the
+interpreter, a virtual environment keyed by `locks/dev.txt` and a mypy cache shared between checkouts. A failed build
+leaves nothing behind.
 
 Usage: `python3 tools/pythons.py [PYTEST ARGUMENT...]` (default: `SELECTION`). Exits with 1 if a check fails or an
 interpreter cannot be installed.
@@ -22,12 +23,15 @@ from pathlib import Path
 
 from maven import CACHE, BuildError, fetch, run
 
+import conformance
+
 ROOT = Path(__file__).resolve().parent.parent
 LOCK = ROOT / "locks" / "dev.txt"
 UV = ROOT / ".tools" / "bin" / "uv"
 PATH_IN_JAR = Path("org", "bytedeco", "cpython", "linux-x86_64")
 AREAS = ("core", "kube", "apiserver/test_store.py", "apiserver/test_watch.py", "cli/test_online.py", "cli/test_up.py")
-SELECTION = tuple(f"tests/{name}" for name in AREAS)
+LINUX_CALLS = ("cli/test_detach.py", "node/test_linux_calls.py", "delegation/spiffe/test_tls.py")
+SELECTION = tuple(f"tests/{name}" for name in (*AREAS, *LINUX_CALLS))
 MARKERS = "not conformance and not acceptance"
 CHECKOUT = "moorage-checkout.pth"
 """Points to the sources of the most recently tested checkout, so that subprocesses of tests find them too."""
@@ -35,10 +39,10 @@ CHECKOUT = "moorage-checkout.pth"
 
 @dataclass(frozen=True)
 class Python:
-    """One interpreter. The artifact's version starts with the Python version."""
+    """One interpreter. The artifact's version starts with the Python version, and only Maven's have a digest."""
 
     artifact: str
-    sha256: str
+    sha256: str = ""
 
     @property
     def version(self) -> str:
@@ -69,6 +73,7 @@ class Python:
 PYTHONS = (
     Python("3.12.1-1.5.10", "a135fcf4dc01adebf7ea439252276fc3196db80f7e0dd3da0b61f1ec489b68bd"),
     Python("3.13.5-1.5.12", "50ad91aa0baa57f0235bb666b87d8bf2a44e215d28c250de1030502906af143b"),
+    Python(conformance.SERVERS["python"].version),
 )
 
 
@@ -122,7 +127,10 @@ def main(arguments: list[str]) -> int:
     for python in PYTHONS:
         label = f"python {python.version}"
         try:
-            if not python.home.exists():
+            if not python.sha256:
+                if conformance.main(["python"]):
+                    return 1
+            elif not python.home.exists():
                 print(f"{label}: fetching", flush=True)
                 build(python)
             if not python.venv.exists():
