@@ -292,10 +292,11 @@ class Client:
         *,
         body: JsonObject | None = None,
         accept: str = "application/json",
+        query: Mapping[str, str] | None = None,
     ) -> Any:
         """Send a request to any path, such as `/version`, and return the decoded response."""
         named = self._managed if method in ("POST", "PUT", "PATCH") else {}
-        request = Request(method, path, path, named, body, accept=accept)
+        request = Request(method, path, path, {**named, **(query or {})}, body, accept=accept)
         return await (self._call(request) if method == "GET" else self._write(request))
 
     async def logs(
