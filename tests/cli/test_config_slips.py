@@ -1,5 +1,6 @@
 """Messages about ordinary slips in OpenStack's configuration files."""
 
+import json
 import os
 
 import pytest
@@ -26,3 +27,11 @@ def test_unusable_driver_is_shown(moorage, value, message):
     assert done.returncode == 2
     assert message in done.stderr
     assert "hunter2" not in done.stderr
+
+
+def test_import_names_an_unknown_json_key_and_a_false_space(moorage):
+    ldap = {"url": "ldap://127.0.0.1", "user": "cn=Directory\xa0Manager", "password": "hunter2", "remarks": "old"}
+    given = json.dumps({"identity": {"driver": "ldap"}, "ldap": ldap})
+    done = moorage("keystone", "import", "-", "--domain", "corp", "--out", "out", given=given)
+    assert "Keystone does not know remarks" in done.stderr
+    assert "user contains a non-breaking space (U+00A0)" in done.stderr

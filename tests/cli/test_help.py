@@ -46,3 +46,19 @@ def test_bash_completes_commands_and_options(moorage, words, want):
     script += f'\nCOMP_WORDS=(moorage {words}); COMP_CWORD={len(words.split())}; _moorage_completion moorage; echo "${{COMPREPLY[@]}}"'
     env = os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
     assert subprocess.run(["bash", "-c", script], env=env, capture_output=True, text=True).stdout.split() == [want]
+
+
+@pytest.mark.parametrize(("typed", "meant"), [("stauts", "status"), ("audit", "keystone audit")])
+def test_an_unknown_command_gets_a_suggestion(moorage, typed, meant):
+    done = moorage(typed)
+    assert done.returncode == 2
+    assert f"'{meant}'" in done.stderr
+
+
+def test_help_has_groups_and_needs_no_checkout():
+    contexts = [context for context, _ in groups(build())]
+    assert "One-Machine Commands:" in contexts[0].get_help()
+    assert "audit" in contexts[0].get_help()
+
+    texts = [command.help or "" for _, commands in groups(build()) for command in commands.values()]
+    assert not [text for text in (contexts[0].get_help(), *texts) if "examples/" in text]

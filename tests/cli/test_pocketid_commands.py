@@ -86,7 +86,7 @@ def test_instance_tree_shows_its_resources_and_their_secrets(env: Harness) -> No
 def test_diff_shows_only_changed_lines(env: Harness) -> None:
     words = ("pocketid-client", "pocketid-api", "user.yaml")
     same = env.moorage("diff", *words)
-    assert (same.returncode, same.stdout, same.stderr) == (0, "", "")
+    assert (same.returncode, same.stdout, same.stderr) == (0, "", "note: no differences\n")
     changed = yaml.safe_dump({**USER, "spec": {**USER["spec"], "admin": True}})
     done = env.moorage("diff", "-", given=changed)
     assert done.returncode == 1

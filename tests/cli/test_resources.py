@@ -11,7 +11,7 @@ import re
 import subprocess
 import sys
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 import pytest
 import yaml
@@ -325,3 +325,30 @@ def test_status_on_a_terminal_has_colour_and_whole_words(served, set_conditions,
     assert ("\x1b[31m" in printed) is not bool(no_color)
     assert printed.split().count("well-known") == 30
     assert max(map(len, re.sub(r"\x1b\[\d+m", "", printed).splitlines())) <= columns
+
+
+def test_get_all_lists_resources_but_no_secrets(run):
+    kinds = {item["kind"] for item in json.loads(run("get", "all", *HERE, "-o", "json").stdout)["items"]}
+    assert {"Keystone", "KeystoneIdentityBackend"} <= kinds
+    assert "Secret" not in kinds
+    assert "KeystoneIdentityBackend:\nNAME" in run("get", "all", *HERE).stdout
+    assert "no resources in namespace kube-public" in run("get", "all", "-n", "kube-public").stderr
+
+
+def test_events_are_sorted_by_time(run):
+    now = datetime.now(UTC)
+    events = [
+        {
+            "apiVersion": "v1",
+            "kind": "Event",
+            "metadata": {"name": name, "namespace": "kube-public"},
+            "involvedObject": {"kind": "Pod", "name": "web", "namespace": "kube-public"},
+            "reason": reason,
+            "lastTimestamp": f"{now - timedelta(minutes=minutes):%Y-%m-%dT%H:%M:%SZ}",
+        }
+        for name, reason, minutes in (("a", "Second", 2), ("b", "Third", 1), ("c", "First", 3))
+    ]
+    run("apply", "-f", "-", given=yaml.safe_dump_all(events))
+
+    table = run("get", "events", "-n", "kube-public").stdout
+    assert re.findall("First|Second|Third", table) == ["First", "Second", "Third"]

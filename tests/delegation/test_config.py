@@ -43,7 +43,7 @@ def test_an_invalid_option_is_named(tmp_path, section, option, value):
     assert "hunter2" not in str(error.value)
 
 
-@pytest.mark.parametrize("text", ["\nhunter2", "[keystone]\nhunter2", "[keystone]\n[keystone]"])
+@pytest.mark.parametrize("text", ["\nhunter2", "[keystone]\nhunter2", "[keystone]\n[keystone"])
 def test_a_syntax_error_gives_the_line_but_not_its_content(tmp_path, text):
     (tmp_path / "bad.conf").write_text(text)
     with pytest.raises(InputError, match=r"bad\.conf:2") as error:
@@ -89,3 +89,35 @@ async def test_a_store_refuses_another_master_key(tmp_path, key):
     (tmp_path / "master.key").write_bytes(key())
     with pytest.raises(InputError, match="master_key_file"):
         await create_store(config)
+
+
+def load_with(tmp_path, snippet):
+    configure(tmp_path, KEYSTONE, delegation={"grace_period": 5})
+    path = tmp_path / "delegation.conf"
+    path.write_text(f"{path.read_text()}\n{snippet}\n")
+    return load_config(path)
+
+
+def test_an_appended_section_adds_its_options(tmp_path):
+    options = load_with(tmp_path, "[delegation]\npurge_disabled_after_days = 7").delegation
+    assert (options.grace_period, options.purge_disabled_after_days) == (5, 7)
+
+
+@pytest.mark.parametrize(
+    ("snippet", "message"),
+    [
+        ("[delegation]\ngrace_period = 6", "section also sets grace_period"),
+        ("[delegation]\naudit_stdout = hunter2\naudit_stdout = hunter2", "already set"),
+        ("[delegation]\ngrace_peroid = hunter2", "Did you mean grace_period?"),
+        ("[delegaton]\ngrace_period = hunter2", "Did you mean delegation?"),
+        ("[workload_issuer.ci]\npreset = gitlab\ncafile = hunter2", "Did you mean ca_file?"),
+        ("[keystone]\naudit_stdout = hunter2", "Move audit_stdout to [delegation]"),
+        ("[DEFAULT]\naudit_stdout = hunter2", "Move audit_stdout to [delegation]"),
+        pytest.param("#" * 2**20, "larger than 1 MiB", id="huge"),
+    ],
+)
+def test_a_slip_gets_advice(tmp_path, snippet, message):
+    with pytest.raises(InputError) as error:
+        load_with(tmp_path, snippet)
+    assert message in str(error.value)
+    assert "hunter2" not in str(error.value)

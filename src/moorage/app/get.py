@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Sequence
+from datetime import datetime
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.app.redaction import HIDDEN, REDACTED, without_secrets
@@ -23,18 +24,28 @@ class Table(NamedTuple):
 
 async def read_table(client: Client, resource: ResourceType, keys: Sequence[Key], *, wide: bool) -> Table:
     """Read the server's own columns. A key without a name is a namespace, or all of them if that is empty too."""
-    tables = [await client.raw("GET", resource.path(*key), accept=_AS_TABLE) for key in keys]
+    is_event = resource.kind == "Event" and resource.group in ("", "events.k8s.io")
+    query = {"includeObject": "Object"} if is_event else {}
+    tables = [await client.raw("GET", resource.path(*key), accept=_AS_TABLE, query=query) for key in keys]
+
+    found = [row for table in tables for row in table["rows"] or ()]
+    if is_event:
+        found.sort(key=lambda row: _last_seen(row["object"]))
+
     columns = tables[0]["columnDefinitions"]
     shown = [index for index, column in enumerate(columns) if wide or not column.get("priority")]
-    rows = [
-        (key_of(row["object"]).namespace, *(_cell(row["cells"][index]) for index in shown))
-        for table in tables
-        for row in table["rows"] or ()
-    ]
+    rows = [(key_of(row["object"]).namespace, *(_cell(row["cells"][index]) for index in shown)) for row in found]
     header = ("NAMESPACE", *(columns[index]["name"].upper() for index in shown))
     namespaces = {key.namespace for key in keys}
     start = 0 if resource.namespaced and ("" in namespaces or len(namespaces) > 1) else 1
     return Table(header[start:], [row[start:] for row in rows])
+
+
+def _last_seen(event: JsonObject) -> datetime:
+    """The two Event APIs and their clients record the time in different fields."""
+    fields = (event.get(name) for name in ("lastTimestamp", "deprecatedLastTimestamp", "eventTime"))
+    times = ((event.get("series") or {}).get("lastObservedTime"), *fields)
+    return datetime.fromisoformat(next(filter(None, times), event["metadata"]["creationTimestamp"]))
 
 
 def _cell(value: object) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -66,6 +66,22 @@ def settings_in(source: Source) -> conf_file.Settings | None:
     if len(documents) == 1 and domain_config.is_domain_config(documents[0]):
         return domain_config.parse(source.label, documents[0])
     return {} if source.domain and not any(documents) else None
+
+
+def domain_configs(paths: Sequence[str], notes: list[str]) -> dict[str, JsonObject]:
+    """Return the sections of each domain file, without its password."""
+    configs: dict[str, JsonObject] = {}
+    for source in (source for path in paths for source in read_sources(path, notes)):
+        settings = settings_in(source)
+        if settings is None:
+            raise InputError(source.label, "is not a domain file", "Name a keystone.DOMAIN.conf, or its folder")
+
+        config = configs[source.label] = {}
+        for (section, name), setting in settings.items():
+            if name != "password":
+                config.setdefault(section, {})[name] = setting.value
+
+    return configs
 
 
 def _in_folder(folder: Path, notes: list[str]) -> Iterator[Source]:

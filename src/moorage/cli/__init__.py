@@ -18,46 +18,63 @@ import click
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-COMMANDS = {
-    "demo": ("demo", "Run a demo with real servers on this machine."),
-    "doctor": ("doctor", "Check this machine for missing prerequisites."),
-    "up": ("up", "Run everything on one machine, without Kubernetes."),
-    "down": ("down", "Stop one-machine mode and keep its data."),
-    "run": ("run", "Run the operator against a Kubernetes cluster."),
-    "init": ("init", "Write commented starter manifests."),
-    "apply": ("apply", "Create or update the objects in manifests."),
-    "delete": ("delete", "Delete resources and wait until they are gone."),
-    "get": ("get", "Print one object, or all objects of a kind."),
-    "status": ("status", "Show whether each resource is ready and, if not, why."),
-    "tree": ("tree", "Show a resource's conditions, children and events."),
-    "logs": ("logs", "Print the logs of a resource's pods."),
-    "wait": ("wait", "Wait for a condition and show the progress."),
-    "reconcile": ("reconcile", "Reconcile a resource now."),
-    "pause": ("pause", "Stop reconciling a resource, so that changes by hand stay."),
-    "resume": ("resume", "Reconcile a paused resource again."),
-    "rotate": ("rotate", "Rotate a client secret, Keystone's keys or a SAML key pair."),
-    "force-rollout": ("force_rollout", "Roll out a change that is held back."),
-    "secret": ("secret", "Create or update a Secret from files."),
-    "annotate": ("annotate", "Set or remove annotations of one object."),
-    "patch": ("patch", "Change fields of one object with a JSON merge patch."),
-    "lint": ("lint", "Validate manifests without a server."),
-    "mapping": ("mapping", "Test mapping rules without a server."),
-    "render": ("render", "Write the objects and files that manifests produce."),
-    "export": ("export", "Write the files that attach backends to an existing cloud."),
-    "diff": ("diff", "Show what applying manifests would change."),
-    "plan": ("plan", "Show what manifests would change in an existing Keystone."),
-    "explain": ("explain", "Describe a kind or one of its fields."),
-    "crds": ("crds", "Print the CRDs, RBAC rules and webhook configurations."),
-    "migrate": ("migrate", "Prepare the switch from another operator."),
-    "keystone": ("keystone", "Use and administer a Keystone."),
-    "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
-    "delegation": ("delegation", "Run and administer the service delegation API."),
-    "backup": ("backup", "Back up the data of one-machine mode."),
-    "restore": ("restore", "Restore a backup of one-machine mode."),
-    "support-bundle": ("support_bundle", "Collect diagnostics in an archive."),
-    "completion": ("completion", "Print a shell completion script."),
-    "version": ("version", "Print the versions of Moorage and Python."),
+_GROUPS = {
+    "Starter Commands": {
+        "demo": ("demo", "Run a demo with real servers on this machine."),
+        "doctor": ("doctor", "Check this machine for missing prerequisites."),
+        "init": ("init", "Write commented starter manifests."),
+    },
+    "Manifest Commands": {
+        "lint": ("lint", "Validate manifests without a server."),
+        "mapping": ("mapping", "Test mapping rules without a server."),
+        "render": ("render", "Write the objects and files that manifests produce."),
+        "export": ("export", "Write the files that attach backends to an existing cloud."),
+        "plan": ("plan", "Show what manifests would change in an existing Keystone."),
+        "diff": ("diff", "Show what applying manifests would change."),
+        "apply": ("apply", "Create or update the objects in manifests."),
+        "delete": ("delete", "Delete resources and wait until they are gone."),
+        "explain": ("explain", "Describe a kind or one of its fields."),
+    },
+    "Inspection Commands": {
+        "status": ("status", "Show whether each resource is ready and, if not, why."),
+        "get": ("get", "Print one object, or all objects of a kind."),
+        "tree": ("tree", "Show a resource's conditions, children and events."),
+        "logs": ("logs", "Print the logs of a resource's pods."),
+        "wait": ("wait", "Wait for a condition and show the progress."),
+        "support-bundle": ("support_bundle", "Collect diagnostics in an archive."),
+    },
+    "Maintenance Commands": {
+        "reconcile": ("reconcile", "Reconcile a resource now."),
+        "pause": ("pause", "Stop reconciling a resource, so that changes by hand stay."),
+        "resume": ("resume", "Reconcile a paused resource again."),
+        "rotate": ("rotate", "Rotate a client secret, Keystone's keys or a SAML key pair."),
+        "force-rollout": ("force_rollout", "Roll out a change that is held back."),
+        "secret": ("secret", "Create or update a Secret from files."),
+        "annotate": ("annotate", "Set or remove annotations of one object."),
+        "patch": ("patch", "Change fields of one object with a JSON merge patch."),
+    },
+    "Service Commands": {
+        "keystone": ("keystone", "Use, audit, import or administer a Keystone."),
+        "delegation": ("delegation", "Run and administer the service delegation API."),
+        "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
+    },
+    "One-Machine Commands": {
+        "up": ("up", "Run everything on one machine, without Kubernetes."),
+        "down": ("down", "Stop one-machine mode and keep its data."),
+        "backup": ("backup", "Back up the data of one-machine mode."),
+        "restore": ("restore", "Restore a backup of one-machine mode."),
+    },
+    "Kubernetes Commands": {
+        "run": ("run", "Run the operator against a Kubernetes cluster."),
+        "crds": ("crds", "Print the CRDs, RBAC rules and webhook configurations."),
+        "migrate": ("migrate", "Prepare the switch from another operator."),
+    },
+    "Other Commands": {
+        "completion": ("completion", "Print a shell completion script."),
+        "version": ("version", "Print the versions of Moorage and Python."),
+    },
 }
+COMMANDS = {name: entry for group in _GROUPS.values() for name, entry in group.items()}
 """The module and summary of each command. Summaries are repeated here so that `--help` imports no command."""
 COMPLETION_VARIABLE = "_MOORAGE_COMPLETE"
 
@@ -75,8 +92,27 @@ class Moorage(click.Group):
         return command
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, summary) for name, (_, summary) in COMMANDS.items()])
+        width = max(map(len, COMMANDS))
+        for title, group in _GROUPS.items():
+            with formatter.section(title):
+                formatter.write_dl([(name.ljust(width), summary) for name, (_, summary) in group.items()])
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        try:
+            return super().resolve_command(ctx, args)
+        except click.exceptions.NoSuchCommand as error:
+            error.possibilities = self._suggestions(ctx, error.command_name)
+            raise
+
+    def _suggestions(self, ctx: click.Context, word: str) -> list[str]:
+        """Return the subcommands of this name, or else the commands with a similar one."""
+        from difflib import get_close_matches
+
+        parents = {name: self.get_command(ctx, name) for name in _GROUPS["Service Commands"]}
+        nested = [f"{name} {word}" for name, parent in parents.items() if word in getattr(parent, "commands", ())]
+        return nested or get_close_matches(word, COMMANDS, cutoff=0.7)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         from click.shell_completion import CompletionItem
@@ -118,9 +154,9 @@ def build() -> Moorage:
 def _options(debug: bool) -> None:
     """Manage Keystone identity backends, Cinder volume backends, OpenStack service delegation and Pocket-ID clients.
 
-    Start one-machine mode:  moorage up
+    Try it with real servers:  moorage demo
 
-    Check manifests in CI:   moorage lint examples/keystone-ldap
+    Audit an existing cloud:   moorage keystone audit --os-cloud production
     """
     _state["debug"] = debug
 

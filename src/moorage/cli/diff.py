@@ -13,7 +13,7 @@ from moorage.cli.options import (
     namespace_option,
     output_option,
 )
-from moorage.cli.output import print_json
+from moorage.cli.output import print_json, print_note
 from moorage.core.printable import printable
 
 
@@ -37,7 +37,7 @@ def command(
     Compares objects and rendered files using a server-side dry run. Secret values are shown as digests. Exits with
     status 1 if something would change, and 3 if the server refuses a document.
 
-    Example:  moorage diff examples/keystone-ldap
+    Example:  moorage diff manifests/
     """
     from moorage.app.diff import compare_manifests
     from moorage.runtime import manifests
@@ -61,4 +61,6 @@ def command(
     else:
         for line in lines:
             click.echo(printable(line))
+        if not (lines or refused):
+            print_note("no differences")
     raise click.exceptions.Exit(3 if refused else 1 if lines else 0)

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import key_named, with_client
+from moorage.app.cluster import key_named, moorage_kinds, resource_named, with_client
 from moorage.app.get import read_table, value_of, with_secrets_hidden, without_managed_fields
 from moorage.app.selection import Named, Selection, read, served_resource
 from moorage.cli.options import all_namespaces_option
 from moorage.cli.output import print_json, print_note, print_table
 from moorage.cli.selection import resource_arguments
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, ResourceType
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -29,8 +30,11 @@ if TYPE_CHECKING:
 def command(selection: Selection, output: str, show_secrets: bool, key: str | None) -> None:
     """Print one object, or all objects of a kind.
 
-    KIND is any kind that the server has. Without --show-secrets, YAML and JSON have `***` in place of the values and
-    annotations of Secrets, and of whatever looks like a password in other objects.
+    KIND is any kind that the server has, or `all` for Moorage's resources, workloads and Services. A table of events
+    ends with the newest.
+
+    Without --show-secrets, YAML and JSON have `***` in place of the values and annotations of Secrets, and of whatever
+    looks like a password in other objects.
 
     Example:  moorage get secret/keystone-admin -n openstack --key password
     """
@@ -47,13 +51,17 @@ def command(selection: Selection, output: str, show_secrets: bool, key: str | No
             named = await selection.one(client, where, kinds=("Secret", "ConfigMap"), search=True)
             click.echo(value_of(await read(client, named), key), nl=False)
             return
-        found = (
-            [await _whole_kind(client, selection, where)]
-            if is_list
-            else await selection.resolve(client, where, search=True)
-        )
+
+        is_all = is_list and selection.kind == "all"
+        if is_all:
+            found = await _kinds_in_use(client, where)
+        elif is_list:
+            found = [_whole_kind(await served_resource(client, selection.kind), where)]
+        else:
+            found = await selection.resolve(client, where, search=True)
+
         if output in ("table", "wide"):
-            await _print_tables(client, found, wide=output == "wide")
+            await _print_tables(client, found, wide=output == "wide", with_kind=is_all)
             return
         objects = [obj for named in found for obj in await _objects(client, named)]
         _print_objects(objects, output, as_list=selection.name is None, show_secrets=show_secrets)
@@ -61,8 +69,26 @@ def command(selection: Selection, output: str, show_secrets: bool, key: str | No
     with_client(selection.target, work)
 
 
-async def _whole_kind(client: Client, selection: Selection, namespace: str) -> Named:
-    resource = await served_resource(client, selection.kind)
+async def _kinds_in_use(client: Client, namespace: str) -> list[Named]:
+    from moorage.kube.errors import NotFound
+
+    found = []
+    for kind in (*moorage_kinds(), "Deployment", "StatefulSet", "Job", "Pod", "Service"):
+        named = _whole_kind(resource_named(kind), namespace)
+        with suppress(NotFound):  # a cluster may have the CRDs of only some systems
+            if await _objects(client, named):
+                found.append(named)
+
+    if not found:
+        _note_none("resources", namespace)
+    return found
+
+
+def _note_none(plural: str, namespace: str) -> None:
+    print_note(f"no {plural}" + (f" in namespace {namespace}; -A shows all" if namespace else ""))
+
+
+def _whole_kind(resource: ResourceType, namespace: str) -> Named:
     if namespace:
         namespace = key_named(resource, namespace, "any").namespace
     return Named(resource, Key(namespace, ""))
@@ -74,7 +100,7 @@ async def _objects(client: Client, named: Named) -> list[JsonObject]:
     return list((await client.list(named.resource, named.key.namespace)).items)
 
 
-async def _print_tables(client: Client, found: list[Named], *, wide: bool) -> None:
+async def _print_tables(client: Client, found: list[Named], *, wide: bool, with_kind: bool) -> None:
     from moorage.kube.errors import NotFound
 
     for position, resource in enumerate(dict.fromkeys(named.resource for named in found)):
@@ -87,11 +113,12 @@ async def _print_tables(client: Client, found: list[Named], *, wide: bool) -> No
             raise
         if position:
             click.echo()
+        if with_kind:
+            click.echo(f"{resource.kind}:")
         if table.rows:
             print_table(*table)
         else:
-            namespace = keys[0].namespace
-            print_note(f"no {resource.plural}" + (f" in namespace {namespace}; -A shows all" if namespace else ""))
+            _note_none(resource.plural, keys[0].namespace)
 
 
 def _print_objects(objects: list[JsonObject], output: str, *, as_list: bool, show_secrets: bool) -> None:

@@ -31,7 +31,7 @@ def command(
     server's rules for Secrets and ConfigMaps. Warns about `${VAR}` placeholders and invisible spaces. Kustomize and
     Helm files and documents encrypted with SOPS are skipped with a note.
 
-    Example:  moorage lint examples/keystone-ldap
+    Example:  moorage lint manifests/
     """
     from moorage.app.lint import lint_files
     from moorage.runtime.offline import unreadable

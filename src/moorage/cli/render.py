@@ -35,7 +35,7 @@ def command(
     A deployed Pocket-ID is rendered without its generated keys. Kinds that only manage remote objects are just
     validated.
 
-    Example:  moorage render examples/keystone-ldap --out /tmp/rendered
+    Example:  moorage render manifests/ --out rendered
     """
     from moorage.app.render import render_files
     from moorage.core.meta import key_of

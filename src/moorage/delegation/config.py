@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import configparser
 import re
 from pathlib import Path
 from typing import Annotated, Any, Final, Literal, NamedTuple, Self, get_args, get_origin
@@ -22,7 +21,9 @@ from pydantic import (
 
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
+from moorage.core.spelling import did_you_mean
 
+from .config_file import read_sections
 from .errors import describe
 from .models import SERVICE_TYPE_PATTERN
 from .spiffe.ids import TRUST_DOMAIN, parse_pattern
@@ -32,7 +33,6 @@ MAX_CLOCK_SKEW: Final = 60
 DEFAULT_WORKLOAD_TOKEN_LIFETIME: Final = 3600
 SPIFFE_ISSUER_NAME: Final = "spiffe"
 _PRIVILEGED_ROLES: Final = ("admin", "service")
-_QUOTED_OPTION: Final = re.compile(r"""(?P<option>\s*\w+\s*[=:]\s*(["']).*?\2)(\s+[#;].*)?""")
 _TRUST_SERVICE: Final = re.compile(rf"({SERVICE_TYPE_PATTERN}):([0-9a-f-]{{36}}):([!-~]{{1,255}})")
 
 
@@ -489,50 +489,53 @@ def section_models() -> dict[str, Any]:
 
 def load_config(path: Path) -> Config:
     """Read a configuration file. Paths in it are relative to the file, and an empty value means unset."""
-    parser = configparser.ConfigParser(interpolation=None, default_section="")
     try:
-        parser.read_file(map(_strip_comment, path.read_text(encoding="utf-8-sig").split("\n")))
-    except OSError as error:
-        fix = "Name the file with --config, or set up a new service with `moorage delegation init`"
-        raise InputError(str(path), str(error.strerror), fix) from None
-    except UnicodeDecodeError:
-        raise InputError(str(path), "is not UTF-8 text", "Save it as UTF-8") from None
-    except configparser.Error as error:
-        # The parser's own message quotes the line, which may contain a pasted secret.
-        line = getattr(error, "lineno", None) or getattr(error, "errors", [["?"]])[0][0]
-        raise InputError(f"{path}:{line}", "expected [section] or option = value, each only once") from None
-    try:
-        return Config.model_validate(_sections(path, parser), context=path.absolute().parent)
+        return Config.model_validate(_sections(path), context=path.absolute().parent)
     except ValidationError as error:
-        raise InputError(str(path), describe(error)) from None
+        raise InputError(str(path), describe(error), _suggestion(error)) from None
 
 
-def _sections(path: Path, parser: configparser.ConfigParser) -> dict[str, dict[str, Any]]:
+def _sections(path: Path) -> dict[str, dict[str, Any]]:
     """A missing section is empty, so that an error names the option that it needs."""
     sections: dict[str, dict[str, Any]] = {name: {} for name in Config.model_fields if name != "spiffe"}
 
-    for name in parser.sections():
-        options = {option: value for option, text in parser[name].items() if (value := _unquote(text))}
+    for name, options in read_sections(path).items():
         group, _, member = name.partition(".")
         if group == "workload_issuer":
             if not member:
                 raise InputError(str(path), f"[{name}] needs a name", "Write it like [workload_issuer.gitlab]")
             sections[group][member] = options
+        elif name == "DEFAULT" and options:
+            fix = _home_of(next(iter(options))) or "Move each option to its own section, or remove it"
+            raise InputError(str(path), "DEFAULT: no option belongs in this section", fix)
         elif options:
             sections[name] = options
 
     return sections
 
 
-def _strip_comment(line: str) -> str:
-    """A comment starts with `#` or `;` after a space, unless it is inside a quoted value."""
-    quoted = _QUOTED_OPTION.fullmatch(line.rstrip())
-    return quoted["option"] if quoted else re.sub(r"(^|\s)[#;].*", "", line)
+def _suggestion(error: ValidationError) -> str:
+    """Name what the first unknown section or option probably stands for."""
+    models = section_models()
+    for item in error.errors(include_input=False):
+        if item["type"] != "extra_forbidden":
+            continue
+
+        *section, name = map(str, item["loc"])
+        if not section:
+            hint = did_you_mean(name, models)
+        else:
+            model = models.get(section[0]) or models[f"{section[0]}.NAME"]
+            hint = did_you_mean(name, model.model_fields) or _home_of(name)
+        if hint:
+            return hint[0].upper() + hint[1:]
+
+    return ""
 
 
-def _unquote(value: str) -> str:
-    """Like oslo.config, remove one pair of matching quotes from the first line. There are no escapes."""
-    return re.sub(r"""\A(["'])(.*)\1$""", r"\2", value, flags=re.MULTILINE)
+def _home_of(option: str) -> str:
+    homes = [f"[{name}]" for name, model in section_models().items() if option in model.model_fields]
+    return f"Move {option} to {' or '.join(homes)}" if homes else ""
 
 
 def read_secret(path: Path, option: str) -> SecretText:

@@ -91,6 +91,8 @@ async def test_clients_grants_keys_and_audit(service, alice, run):
     listed = await run("grant list --enabled", alice)
     assert grant["id"] in listed
     assert grant["grantee"]["client_id"] not in listed, "a service is shown by name"
+    assert alice.id in listed
+    assert not {alice.id, alice.project_id} & set((await run("grant list --enabled --names", alice)).split())
     with pytest.raises(RefusedError, match="system-scoped"):
         await run("key rotate", alice)
     assert (await run("key rotate -o json"))["kid"] in await run("key list")
@@ -99,9 +101,11 @@ async def test_clients_grants_keys_and_audit(service, alice, run):
         await run(f"key confirm {staged['rotation_id']}")
     await run("client delete aodh --yes")
     assert "grantee_removed" in await run(f"grant show {grant['id']}", alice)
-    await run(f"grant delete {grant['id']}", alice)
+    assert grant["id"] in await run(f"grant delete {grant['id']}", alice, stream="stderr")
     (line,) = [line for line in invoke(f"audit {config} --grant {grant['id']}").splitlines() if "redeem" in line]
     assert {alice.id, svid} <= set(line.split())
+    named = await run(f"audit {config} --grant {grant['id']} --names --os-cloud system")
+    assert not {alice.id, svid, grant["grantee"]["client_id"]} & set(named.split())
 
 
 async def test_a_replaced_ceiling_is_reported_and_can_be_corrected(service, alice, run):

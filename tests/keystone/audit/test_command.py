@@ -152,3 +152,18 @@ def test_names_stay_text(fake, run, tmp_path):
     for output in (text.stdout, text.stderr, as_json.stdout, *written):
         assert all(line.isprintable() and not line.startswith("x") for line in output.split("\n"))
     assert ("ldap-without-tls", f"domain {HOSTILE}") in findings(json.loads(as_json.stdout))
+
+
+def test_domain_files_are_checked_on_request(run, tmp_path):
+    (tmp_path / "domains").mkdir()
+    options = f"url = ldap://127.0.0.1\npassword = {PASSWORD}\nuser_filter = (cn=a$$b%s)\n"
+    (tmp_path / "domains/keystone.corp.conf").write_text(f"[identity]\ndriver = ldap\n[ldap]\n{options}")
+    assert "--domain-files" in run().stdout
+
+    done = run("--domain-files", "domains", "-o", "json")
+
+    found = {item["id"]: item["object"] for item in json.loads(done.stdout)["findings"]}
+    assert done.returncode == 1
+    assert found["ldap-without-tls"] == "file domains/keystone.corp.conf"
+    assert not found.keys() & {"ldap-reference-unresolved", "ldap-password-in-value"}
+    assert PASSWORD not in done.stdout + done.stderr

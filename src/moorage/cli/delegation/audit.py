@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from datetime import UTC, date, datetime, timedelta
 from operator import itemgetter
 from pathlib import Path
@@ -12,9 +14,10 @@ from typing import Final
 import click
 
 from moorage.cli.options import output_option
+from moorage.cli.output import print_warning
 from moorage.core.meta import JsonObject
 
-from .options import config_option, print_records
+from .options import config_option, names_option, print_records
 
 _UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}
 
@@ -54,6 +57,8 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
 )
 @click.option("--until", metavar="TIME", callback=_parse_time, help="Only events before this time.")
 @click.option("--limit", type=click.IntRange(min=0), default=100, help="Show the last N events; 0 shows all.")
+@names_option
+@click.option("--os-cloud", help="With names: entry of clouds.yaml with which to look up those of users.")
 @output_option
 def audit(
     config_path: Path,
@@ -61,6 +66,8 @@ def audit(
     since: datetime | None,
     until: datetime | None,
     limit: int,
+    names: bool,
+    os_cloud: str | None,
     output: str,
     **ids: str | None,
 ) -> None:
@@ -74,15 +81,9 @@ def audit(
     Example:  moorage delegation audit --grant GRANT_ID --config delegation.conf
     """
     from moorage.delegation.audit.coverage import Coverage
-    from moorage.delegation.audit.reader import Period, details, involved_ids, read_events
+    from moorage.delegation.audit.reader import Period, involved_ids, read_events
     from moorage.delegation.config import load_config
     from moorage.delegation.master_key import MasterKey
-
-    def actor(event: JsonObject) -> object:
-        return next(
-            filter(None, map(details(event).get("actor", {}).get, ("spiffe_id", "client_id", "user_id", "workload"))),
-            None,
-        )
 
     if since and until and until <= since:
         raise click.BadParameter("must be later than --since", param_hint="--until")
@@ -102,16 +103,49 @@ def audit(
         click.echo(f"warning: files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl", err=True)
     if required and not matching:
         click.echo("No events match. The filters take IDs, not names.", err=True)
+
+    if not names or output == "json":
+        _print_events(matching, output, {}, lambda id: id)
+        return
+
+    from moorage.delegation.admin.cloud import connect
+    from moorage.delegation.admin.names import KeystoneNames, service_names
+
+    services = service_names(actor for event in matching for actor in _actors(event))
+    with connect(os_cloud, None) if os_cloud else nullcontext() as cloud:
+        _print_events(matching, output, services, KeystoneNames(cloud, print_warning).user)
+
+
+def _actors(event: JsonObject) -> tuple[JsonObject, JsonObject]:
+    """Return the event's actor, and its initiator in the same form."""
+    from moorage.delegation.audit.reader import details
+
+    initiator = event["initiator"]
+    if initiator["typeURI"].endswith("/user"):
+        return details(event).get("actor", {}), {"user_id": initiator["id"]}
+    return details(event).get("actor", {}), {"client_id": initiator["id"], "spiffe_id": initiator.get("name")}
+
+
+def _print_events(
+    events: Sequence[JsonObject], output: str, services: Mapping[str, str], user_name: Callable[[str], str]
+) -> None:
+    from moorage.delegation.audit.reader import details
+
+    def label(actor: JsonObject) -> str:
+        if service := actor.get("spiffe_id") or actor.get("client_id"):
+            return str(services.get(service, service))
+        return str(user_name(actor["user_id"]) if actor.get("user_id") else actor.get("workload") or "")
+
     print_records(
-        matching,
+        events,
         output,
         {
             "TIME": lambda event: f"{event['eventTime'][:19]}Z",
             "EVENT": itemgetter("name"),
             "OUTCOME": lambda event: event.get("reason", {}).get("reasonCode") or event["outcome"],
-            "INITIATOR": lambda event: event["initiator"].get("name") or event["initiator"]["id"],
-            "USER": lambda event: details(event).get("grantor_user_id"),
-            "ACTOR": actor,
+            "INITIATOR": lambda event: label(_actors(event)[1]),
+            "USER": lambda event: user_name(details(event).get("grantor_user_id") or ""),
+            "ACTOR": lambda event: label(_actors(event)[0]),
             "TARGET": lambda event: event["target"]["id"],
         },
     )

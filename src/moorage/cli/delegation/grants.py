@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any
@@ -9,9 +10,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from moorage.cli.options import output_option
+from moorage.cli.output import print_warning
 from moorage.core.meta import JsonObject
 
-from .options import given, print_record, print_records, seconds, with_cloud
+from .options import given, names_option, print_record, print_records, seconds, with_cloud
 
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
@@ -22,11 +24,11 @@ def _state(item: JsonObject) -> str:
     return item["disabled_reason"] or (f"paused: {paused}" if paused else "enabled")
 
 
-def _grantee(grantee: JsonObject, names: dict[str, str]) -> str:
+def _grantee(grantee: JsonObject, names: dict[str, str], user_name: Callable[[str], str]) -> str:
     """Name a service if the caller may see it, and otherwise give the ID."""
     if grantee["type"] == "workload":
         return f"workload {grantee['name']}"
-    return str(names.get(grantee.get("client_id", "")) or grantee.get("client_id") or grantee["user_id"])
+    return str(names.get(grantee.get("client_id", "")) or grantee.get("client_id") or user_name(grantee["user_id"]))
 
 
 @click.group()
@@ -75,17 +77,21 @@ def create(
 @click.option("--workload", help="Only grants to the workload with this name.")
 @click.option("--enabled/--disabled", default=None, help="Only grants in this state.")
 @click.option("--received", is_flag=True, help="Grants that other users gave to you.")
+@names_option
 @output_option
 @with_cloud
-def list_grants(cloud: Cloud, received: bool, output: str, **filters: Any) -> None:
+def list_grants(cloud: Cloud, received: bool, names: bool, output: str, **filters: Any) -> None:
     """List your grants and those that you administer.
 
     Example:  moorage delegation grant list --disabled
     """
+    from moorage.delegation.admin.names import KeystoneNames
+
     query = given(filters | {"role": "grantee" if received else None})
     grants = cloud.collect("service_grants", "service-grants", query=query)
     services = cloud.collect("delegatable_services", "delegatable-services") if grants and output != "json" else []
-    names = {service["client_id"]: service["display_name"] for service in services}
+    keystone = KeystoneNames(cloud if names else None, print_warning)
+    service_names = {service["client_id"]: service["display_name"] for service in services}
     if not (grants or received or cloud.is_system_scoped()):
         click.echo("note: only credentials with system scope list the grants of other projects and domains", err=True)
     print_records(
@@ -93,9 +99,9 @@ def list_grants(cloud: Cloud, received: bool, output: str, **filters: Any) -> No
         output,
         {
             "ID": itemgetter("id"),
-            "GRANTOR": itemgetter("grantor_user_id"),
-            "GRANTEE": lambda item: _grantee(item["grantee"], names),
-            "PROJECT": lambda item: item["target"]["project_id"],
+            "GRANTOR": lambda item: keystone.user(item["grantor_user_id"]),
+            "GRANTEE": lambda item: _grantee(item["grantee"], service_names, keystone.user),
+            "PROJECT": lambda item: keystone.project(item["target"]["project_id"]),
             "ROLES": itemgetter("roles"),
             "STATE": _state,
             "LAST REDEEMED": itemgetter("last_redeemed_at"),
@@ -126,6 +132,7 @@ def delete(cloud: Cloud, grant_id: str) -> None:
     """
     deleted = cloud.request("GET", "service-grants", grant_id)["service_grant"]
     cloud.request("DELETE", "service-grants", grant_id)
+    click.echo(f"revoked grant {grant_id}", err=True)
 
     if deleted["grantee"]["type"] == "workload":
         name = deleted["grantee"]["name"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import json
+import sys
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
@@ -27,6 +28,12 @@ config_option = click.option(
     help="Configuration file of the service.",
 )
 domain_option = click.option("--domain", default="default", help="ID of the domain.")
+names_option = click.option(
+    "--names/--ids",
+    default=lambda: sys.stdout.isatty(),
+    show_default=False,
+    help="Show names in the table where they are known. Default: names on a terminal, and otherwise IDs.",
+)
 
 
 def with_cloud(function: Callable[..., None]) -> Callable[..., None]:

@@ -9,7 +9,7 @@ from moorage.cli.keystone import audit, credentials, explain_login, import_, man
 
 @click.group("keystone", no_args_is_help=True)
 def command() -> None:
-    """Use and administer a Keystone.
+    """Use, audit, import or administer a Keystone.
 
     Example:  moorage keystone import keystone.corp.conf --out corp
     """

@@ -42,6 +42,12 @@ _TIMEOUT: Final = 120
     default="reachable",
     help="LDAP domains in which Keystone looks up a user. By default, those whose server is reachable from here.",
 )
+@click.option(
+    "--domain-files",
+    multiple=True,
+    metavar="PATH",
+    help="Also check a keystone.DOMAIN.conf, or a folder or Secret manifest with such files. Repeatable.",
+)
 @click.option("--out", type=click.Path(), metavar="FOLDER", help="Write manifests for what was found to this folder.")
 @click.option("--keystone", default="keystone", help="Name of the ExternalKeystone in those manifests.")
 @click.option("--namespace", "-n", default="openstack", help="Namespace of those manifests.")
@@ -57,6 +63,7 @@ def command(
     quiet: bool,
     output: Output,
     directories: Directories = "reachable",
+    domain_files: tuple[str, ...] = (),
 ) -> None:
     """Find dangerous, broken and stale settings in any Keystone.
 
@@ -66,6 +73,7 @@ def command(
 
     Example:  moorage keystone audit --os-cloud production
     """
+    from moorage.app.import_sources import domain_configs
     from moorage.app.keystone_import import check_names
     from moorage.core.meta import Key
     from moorage.keystone.audit.api import Api
@@ -76,9 +84,15 @@ def command(
 
     check_names({"--keystone": keystone, "--namespace": namespace})
     progress = (lambda _line: None) if quiet else _note
+
+    skipped: list[str] = []
+    configs = domain_configs(domain_files, skipped)
+    for line in skipped:
+        _note(line)
+
     with open_cloud(os_cloud, _TIMEOUT) as region:
         api = Api(region)
-        snapshot = collect(api, progress, directories)
+        snapshot = collect(api, progress, directories, configs)
         failure = _check_headers(api, snapshot, progress) if check_headers else None
     report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests)
     # JSON is ASCII, so that a name from the cloud cannot control the terminal.

@@ -28,12 +28,13 @@ MAX_TRUSTS: Final = 100
 _MAX_UNREACHABLE: Final = 5
 """Consecutive requests without a response. A broken directory drops some connections, but not all."""
 _DIRECTORY_FAILS: Final = "a directory fails, and more requests could lock its bind account or block Keystone"
+_FILES_UNSEEN: Final = Gap(
+    "outside-api",
+    "domain files and keystone.conf",
+    "the API shows neither them nor whether stored settings are in effect; --domain-files reads domain files",
+)
+_CONF_UNSEEN: Final = Gap("outside-api", "keystone.conf", "the API does not show which domain settings are in effect")
 _ALWAYS_UNSEEN: Final = (
-    Gap(
-        "outside-api",
-        "domain files and keystone.conf",
-        "the API shows neither them nor whether stored settings are in effect",
-    ),
     Gap("outside-api", "the web server and proxies", "the API does not show which paths they protect"),
     Gap("outside-api", "directory passwords", "the API never returns them"),
     Gap("skipped", "the users in directories", "a lookup tests the bind and the search, but not whom a filter admits"),
@@ -44,7 +45,12 @@ Progress = Callable[[str], None]
 _Item = TypeVar("_Item")
 
 
-def collect(api: Api, progress: Progress, directories: Directories = "none") -> Snapshot:
+def collect(
+    api: Api,
+    progress: Progress,
+    directories: Directories = "none",
+    domain_files: Mapping[str, JsonObject] | None = None,
+) -> Snapshot:
     """Raises InputError if the credential can read nothing, and TransportError if Keystone stops responding."""
     reader = _Reader(api, progress)
     snapshot = reader.snapshot
@@ -62,7 +68,8 @@ def collect(api: Api, progress: Progress, directories: Directories = "none") -> 
     reader.read_administrators()
     reader.read_credentials()
     reader.read_trusts()
-    snapshot.gaps += _ALWAYS_UNSEEN
+    snapshot.domain_files = dict(domain_files or {})
+    snapshot.gaps += (_CONF_UNSEEN if domain_files else _FILES_UNSEEN, *_ALWAYS_UNSEEN)
     return snapshot
 
 

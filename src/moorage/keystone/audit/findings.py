@@ -33,7 +33,7 @@ KINDS: Final[Mapping[str, Kind]] = {
         "dangerous", "Run `openstack identity provider set --remote-id ISSUER PROVIDER`"
     ),
     "domain-config-unreadable": Kind(
-        "dangerous", "Correct the option with PATCH /v3/domains/ID/config before Keystone restarts"
+        "dangerous", "Correct the option in its file or with PATCH /v3/domains/ID/config before Keystone restarts"
     ),
     "ldap-password-in-value": Kind("dangerous", "Write %% for each percent sign, and change the bind password"),
     "ldap-without-tls": Kind("dangerous", "Use ldaps:// URLs, or set use_tls to true"),
@@ -67,7 +67,7 @@ KINDS: Final[Mapping[str, Kind]] = {
         "broken", "Check the server, its certificate and the bind password. Keystone's log has the cause"
     ),
     "ldap-server-silent": Kind("broken", "Repair the server, or remove it from url"),
-    "ldap-enabled-flag-wrong": Kind("broken", "Correct the options with PATCH /v3/domains/ID/config"),
+    "ldap-enabled-flag-wrong": Kind("broken", "Correct the options in their file or with PATCH /v3/domains/ID/config"),
     "ldap-setting-suspect": Kind("verify", "Check the option against the directory"),
     "rule-claim-unrestricted": Kind(
         "verify", "List the allowed values in whitelist, unless only the cloud's administrators control the claim"

@@ -76,6 +76,8 @@ class Snapshot:
     silent_directories: dict[str, str] = field(default_factory=dict)
     """The probe's message by domain ID."""
     lookup_timed_out: bool = False
+    domain_files: dict[str, JsonObject] = field(default_factory=dict)
+    """The options of the domain files that the user supplied, by file name. Their escapes are resolved."""
 
     def domain_id(self, reference: JsonObject) -> str | None:
         """Resolve a rule's domain. Names ignore case, as they do in MySQL."""

@@ -13,6 +13,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.spelling import did_you_mean
 from moorage.core.unfilled import MARKER, placeholder
+from moorage.core.yamltext import false_space
 from moorage.keystone.backend.ldap.options import KNOWN, TRUE_WORDS, WRITABLE, unreadable
 from moorage.keystone.backend.ldap.trust import SYSTEM_CA_DIR
 from moorage.keystone.backend.ldap.variant import OPTIONS, uses_enabled_defaults
@@ -109,7 +110,7 @@ def _known_values(settings: Settings, result: Imported) -> dict[str, str]:
         elif section == "identity" and name in _CLOUD_WIDE_IDENTITY:
             result.notes.append(f"{where}{name} is omitted, because Keystone reads it only from keystone.conf")
         elif (section, name) != ("identity", "driver"):
-            result.left_out.append(f"{where}{_why_unknown(section, name)}")
+            result.left_out.append(f"{where}{_why_unknown(section, name, is_json=not setting.line)}")
     return values
 
 
@@ -124,10 +125,10 @@ def _omit_empty(values: dict[str, str], result: Imported) -> None:
             result.notes.append(f"{name} is omitted, because it is empty")
 
 
-def _why_unknown(section: str, name: str) -> str:
+def _why_unknown(section: str, name: str, *, is_json: bool) -> str:
     hint = did_you_mean(name, KNOWN)
-    # A stray line may be part of a password.
-    shown = name if _OPTION_NAME.fullmatch(name) or name.lower() in KNOWN else "this option"
+    # A stray line may be part of a password. A key of JSON cannot.
+    shown = name if is_json or _OPTION_NAME.fullmatch(name) or name.lower() in KNOWN else "this option"
     if section != "ldap":
         return f"{shown} is in [{section}], and a backend sets only [ldap] options"
     return f"Keystone does not know {shown} and ignores it" + (hint and f"; {hint}")
@@ -149,6 +150,9 @@ def _bind_secret(values: dict[str, str], result: Imported) -> JsonObject:
     user, password = values.pop("user", ""), values.pop("password", "")
     if not (user and password):
         result.left_out.append("user or password is not set, and Moorage does not support anonymous binds")
+    if space := false_space(user, prose=False):
+        result.notes.append(f"user contains {space}, which is copied as it is; check that the bind DN really has it")
+
     bind = {"username": user or placeholder("the bind DN"), "password": password or placeholder("the bind password")}
     return result.add_secret("bind", bind)
 

@@ -29,13 +29,17 @@ def check(snapshot: Snapshot) -> Iterator[Finding]:
         if why := snapshot.silent_directories.get(id):
             yield Finding("ldap-server-silent", label, f"{why}, so a login can block a Keystone worker")
 
+    for file, config in snapshot.domain_files.items():
+        yield from check_config(f"file {file}", config, has_escapes=False)
 
-def check_config(label: str, config: JsonObject) -> Iterator[Finding]:
+
+def check_config(label: str, config: JsonObject, *, has_escapes: bool = True) -> Iterator[Finding]:
     identity = options_of(config, "identity")
     ldap = options_of(config, "ldap")
     yield from _loading(label, identity, ldap)
     if identity.get("driver") in LDAP_DRIVERS:
-        yield from _escapes(label, ldap)
+        if has_escapes:
+            yield from _escapes(label, ldap)
         yield from _transport(label, ldap)
         yield from _enabled_flag(label, ldap)
         yield from _syntax(label, ldap)
