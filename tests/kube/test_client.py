@@ -140,7 +140,7 @@ async def test_html_response_is_an_error(serving: Serving) -> None:
     async with serving(handler) as client:
         with pytest.raises(ConnectionFailed, match="not JSON"):
             await client.get(CONFIG_MAPS, KEY)
-        with pytest.raises(ServerError, match="<html>"):
+        with pytest.raises(ServerError, match="a web page with status 502"):
             await client.get(CONFIG_MAPS, Key("default", "y"))
 
 

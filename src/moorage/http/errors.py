@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -57,14 +58,14 @@ def translate_errors() -> Iterator[None]:
         reason = getattr(error.certificate_error, "verify_message", error.certificate_error)
         raise TlsError(f"its certificate is not trusted: {reason}") from None
     except aiohttp.ClientSSLError as error:
-        raise TlsError(f"TLS handshake failed: {getattr(error.os_error, 'reason', '') or error.os_error}") from None
+        raise TlsError(f"TLS handshake failed: {_tls_reason(error.os_error)}") from None
     except aiohttp.ClientHttpProxyError as error:
         raise ConnectError(f"the proxy refused the connection with status {error.status}") from None
     except aiohttp.ClientProxyConnectionError as error:
-        raise ConnectError(f"the proxy is unreachable: {error.strerror or error.os_error}") from None
+        raise ConnectError(f"the proxy is unreachable: {_os_reason(error)}") from None
     except aiohttp.ClientConnectorError as error:
         failure = UnknownHost if isinstance(error, aiohttp.ClientConnectorDNSError) else ConnectError
-        raise failure(error.strerror or str(error.os_error) or "the server closed the connection") from None
+        raise failure(_os_reason(error)) from None
     except aiohttp.InvalidURL:
         raise ConnectError("the address is invalid") from None
     except aiohttp.ClientConnectionError:
@@ -73,3 +74,18 @@ def translate_errors() -> Iterator[None]:
         raise ReadError("the response body is incomplete or corrupt") from None
     except (aiohttp.ClientError, HttpProcessingError):
         raise ReadError("the response is not valid HTTP") from None
+
+
+def _os_reason(error: aiohttp.ClientConnectorError) -> str:
+    """asyncio replaces the system's message with `Connect call failed` and the repr of each address."""
+    reason = error.strerror or str(error.os_error)
+    if "Connect call failed" in reason:
+        return os.strerror(error.errno) if error.errno else "none of its addresses accepts connections"
+    return reason or "the server closed the connection"
+
+
+def _tls_reason(error: OSError) -> str:
+    code = getattr(error, "reason", None) or ""
+    if code in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+        return "the server does not use TLS on this port"
+    return code.lower().replace("_", " ") or str(error)

@@ -135,7 +135,10 @@ def error_of(status: int, body: Any) -> ApiError:
     reason = str(fields.get("reason") or "")
     message = str(fields.get("message") or (body if isinstance(body, str) else ""))[:4096]
     found = _BY_STATUS.get(status, ServerError if status >= 500 else ApiError)
-    if reason == "AlreadyExists":
+    if isinstance(body, str) and body.lstrip().startswith("<"):
+        message = f"the API server's address returns a web page with status {status}; check it and any proxy before it"
+        found = ApiError if found is NotFound else found  # a proxy's page does not prove that an object is gone
+    elif reason == "AlreadyExists":
         found = AlreadyExists
     elif reason in ("Expired", "Gone"):
         found = Expired

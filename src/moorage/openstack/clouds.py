@@ -19,11 +19,12 @@ from openstack.config import OpenStackConfig
 from openstack.config.cloud_region import CloudRegion
 from openstack.exceptions import ConfigException
 
-from moorage.core.errors import InputError, RefusedError, TransportError
+from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 
 from . import clouds_file
+from .cloud_errors import translate
 
 _GENERAL_SETTINGS: Final = (
     "auth_type",
@@ -49,17 +50,20 @@ def open_cloud(name: str | None, timeout: int = 60) -> Iterator[CloudRegion]:
 
     `timeout` is in seconds per request, and applies unless the cloud sets `api_timeout`.
     """
+    # keystoneauth logs a failed version discovery, and then raises an error with the same text.
+    logging.getLogger("keystoneauth").setLevel(logging.CRITICAL)
+
+    auth_url = ""
     try:
         region = _load(name, timeout)
+        auth_url = region.auth.get("auth_url") or ""
         with region.get_session().session:
             yield region
     except (ConfigException, exceptions.AuthPluginException, exceptions.AuthorizationFailure) as error:
         fix = f"Correct the entry {name} of clouds.yaml" if name else "Pass --os-cloud"
         raise InputError("credentials", str(error).rstrip("."), f"{fix} or set the OS_* variables") from None
-    except exceptions.HTTPClientError as error:
-        raise RefusedError(str(error)) from None
     except exceptions.ClientException as error:
-        raise TransportError(str(error)) from None
+        raise translate(error, auth_url) from None
 
 
 def ca_file(region: CloudRegion) -> Path | None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import logging
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -19,6 +17,7 @@ from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.core.remote_errors import redact
+from moorage.openstack.cloud_errors import TRUST_FIX, cause_of, is_untrusted
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
 from moorage.openstack.identity.requests import PAGE_LIMIT
@@ -29,8 +28,6 @@ _PAGINATED: Final = frozenset({"/domains"})
 """Lists that Keystone silently cuts at `max_db_limit` unless the request has a `limit`."""
 _ANONYMOUS_TIMEOUT: Final = 20
 _UNKNOWN_PROTOCOL: Final = "/OS-FEDERATION/identity_providers/moorage-check/protocols/moorage-check/auth"
-_ROOT_CAUSE: Final = re.compile(r"\[(?:Errno -?\d+|SSL: \w+)\] ([^'\"()]+)")
-"""Finds the operating system's or OpenSSL's message in the nested errors of urllib3."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +50,6 @@ class Api:
         self.url = _api_url(region)
         """Ends in `/v3`. It is not taken from the catalog, whose addresses may be unreachable from here."""
         self.requests = 0
-        # keystoneauth logs a failed version discovery, and then raises an error with the same text.
-        logging.getLogger("keystoneauth").setLevel(logging.CRITICAL)
         self.access = self._log_in()
 
     def get(self, path: str, query: Mapping[str, str] | None = None) -> JsonObject:
@@ -141,13 +136,10 @@ class Api:
         raise InputError("credentials", f"Keystone at {self.url} rejected them", fix)
 
     def _login_failure(self, error: Exception) -> TransportError:
-        text = str(error)
-        if "CERTIFICATE_VERIFY_FAILED" in text or "NO_CERTIFICATE_OR_CRL_FOUND" in text:
-            return TransportError(
-                f"auth_url {self.url}", "its certificate is not trusted", "Set cacert or OS_CACERT to its CA"
-            )
-        cause = found[1] if (found := _ROOT_CAUSE.search(text)) else text.rpartition("auth_url is correct.")[2]
-        why = printable(redact(cause, self._secrets))
+        if is_untrusted(error):
+            return TransportError(f"auth_url {self.url}", cause_of(error), TRUST_FIX)
+
+        why = printable(redact(cause_of(error), self._secrets))
         return TransportError(
             f"auth_url {self.url}",
             f"cannot log in: {why}",
