@@ -103,7 +103,8 @@ class Moorage(click.Group):
         try:
             return super().resolve_command(ctx, args)
         except click.exceptions.NoSuchCommand as error:
-            error.possibilities = self._suggestions(ctx, error.command_name)
+            if meant := self._suggestions(ctx, error.command_name):
+                raise click.UsageError(f"{error.message} Did you mean {' or '.join(map(repr, meant))}?", ctx) from None
             raise
 
     def _suggestions(self, ctx: click.Context, word: str) -> list[str]:
