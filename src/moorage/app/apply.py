@@ -99,7 +99,8 @@ async def _server_problems(client: Client, items: Sequence[Located]) -> list[str
         if not item.key.name:
             problems.append(f"{item.place}: metadata.name is required")
             continue
-        is_ours, live = bool(kinds_in([item.manifest.object])), await _live(client, item)
+        is_ours = bool(kinds_in([item.manifest.object]))
+        live = await _live(client, item)
         try:
             outcome = await _apply(client, item, live, dry_run=True)
             earlier_change |= is_ours and outcome != "unchanged"

@@ -24,7 +24,8 @@ def data_errors(given: JsonObject, old: JsonObject | None) -> list[FieldError]:
     """Validate a Secret or ConfigMap, as an update if `old` is given."""
     if given["apiVersion"] != "v1":
         return [invalid("apiVersion", given["apiVersion"], "use v1")]
-    served, obj = _served(given["kind"]), copied({"metadata": {}, **given})
+    served = _served(given["kind"])
+    obj = copied({"metadata": {}, **given})
     # A field below a data key is part of a value that YAML read as an object, which is reported without showing it.
     unknown = [path for path in served.structural.prune(obj) if path.partition(".")[0] not in _DATA]
     errors = [forbidden(path, "unknown field; correct or remove it") for path in unknown]
@@ -42,7 +43,8 @@ def data_errors(given: JsonObject, old: JsonObject | None) -> list[FieldError]:
 
 def metadata_errors(obj: JsonObject) -> list[FieldError]:
     """Validate a custom resource's metadata, apart from its name and unknown fields, which admission reports."""
-    served, holder = _served("ConfigMap"), {"kind": "ConfigMap", "metadata": copied(obj["metadata"])}
+    served = _served("ConfigMap")
+    holder = {"kind": "ConfigMap", "metadata": copied(obj["metadata"])}
     served.structural.prune(holder)
     if unreadable := list(_type_errors(served, holder)):
         return unreadable

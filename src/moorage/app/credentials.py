@@ -117,7 +117,8 @@ async def _cinders(client: Client, namespace: str) -> list[Cinder]:
 
 
 def _uses(cinder: Cinder, keystone: Keystone) -> bool:
-    url, meta = urlsplit(cinder.spec.keystone_endpoint), keystone.metadata
+    url = urlsplit(cinder.spec.keystone_endpoint)
+    meta = keystone.metadata
     labels = (url.hostname or "").split(".")
     if labels == [meta.name]:
         return cinder.metadata.namespace == meta.namespace
@@ -127,7 +128,8 @@ def _uses(cinder: Cinder, keystone: Keystone) -> bool:
 
 async def _endpoint(client: Client, owner: Keystone | Cinder, notes: list[str]) -> str | None:
     """Return the URL for clients outside pods, or None if there is none yet."""
-    key, port = Key(owner.metadata.namespace, owner.metadata.name), owner.instance.profile.port
+    key = Key(owner.metadata.namespace, owner.metadata.name)
+    port = owner.instance.profile.port
     public = owner.public_endpoint.rstrip("/").removesuffix("/v3") + "/v3"
     internal = urlsplit(public).netloc == urlsplit(owner.internal_endpoint).netloc
     try:

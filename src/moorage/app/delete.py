@@ -82,7 +82,8 @@ class Deletion:
     async def _delete(self, resource: ResourceType, key: Key) -> tuple[str, list[str]]:
         """Request the deletion, and return the object's UID and the effects."""
         obj = await self.client.get(resource, key)
-        uid, consequences = obj["metadata"]["uid"], await effects(self.client, obj)
+        uid = obj["metadata"]["uid"]
+        consequences = await effects(self.client, obj)
         if resource.kind in ("Keystone", "Cinder") and not self.dry_run:
             await protect_database(self.client, obj)  # in case the operator has not done so yet
         if resource.kind == "Keystone" and not self.dry_run:
@@ -118,7 +119,8 @@ class Deletion:
         return bool(data)
 
     async def _until_gone(self, resource: ResourceType, key: Key, uid: str, deadline: float) -> None:
-        label, waits_for = label_of(resource.kind, key.name), ""
+        label = label_of(resource.kind, key.name)
+        waits_for = ""
         try:
             async with asyncio.timeout_at(deadline), aclosing(until(self.client, resource, key)) as changes:
                 async for obj in changes:

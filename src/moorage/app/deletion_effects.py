@@ -60,7 +60,8 @@ async def effects(client: Client, obj: JsonObject) -> list[str]:
 
 
 def _of_spec(obj: JsonObject) -> Iterator[str]:
-    kind, verb = obj["kind"], "deletes" if text_at(obj, "spec", "deletionPolicy") == "Delete" else "keeps"
+    kind = obj["kind"]
+    verb = "deletes" if text_at(obj, "spec", "deletionPolicy") == "Delete" else "keeps"
     if kind in _BY_POLICY:
         yield f"{verb} {_BY_POLICY[kind]}"
     elif kind in _ALWAYS_KEPT:
@@ -72,7 +73,8 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
 
 
 def _of_keystone(keystone: JsonObject, data: dict[tuple[ResourceType, str], JsonObject]) -> Iterator[str]:
-    retention, name = retention_of(keystone), keystone["metadata"]["name"]
+    retention = retention_of(keystone)
+    name = keystone["metadata"]["name"]
     if value_at(keystone, "spec", "database", "embedded") is None:
         yield f'keeps database "{text_at(keystone, "spec", "database", "database")}" on its server'
     if cluster := text_at(keystone, "spec", "targetClusterRef", "name"):
@@ -91,7 +93,8 @@ async def settle_retention(client: Client, keystone: JsonObject) -> None:
 
 
 async def _keystone_data(client: Client, keystone: JsonObject) -> dict[tuple[ResourceType, str], JsonObject]:
-    key, found = key_of(keystone), {}
+    key = key_of(keystone)
+    found = {}
     for kind, suffix in () if value_at(keystone, "spec", "targetClusterRef") else RETAINED:
         try:
             found[kind, key.name + suffix] = await client.get(kind, Key(key.namespace, key.name + suffix))

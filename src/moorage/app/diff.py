@@ -57,7 +57,8 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
     # The server runs no admission in a namespace that does not exist yet, or before the webhooks are installed.
     offline = lint(accepted, before, admissions_of(kinds_in(after))).findings
     warnings += [finding for finding in offline if finding.severity == "warning"]
-    old, new = await rendered(client, before), await rendered(client, after)
+    old = await rendered(client, before)
+    new = await rendered(client, after)
     for name in sorted(old.keys() | new.keys()):
         lines += unified(old.get(name), new.get(name), f"file {name}")
     return Comparison(lines, refused, list(dict.fromkeys(warnings)))

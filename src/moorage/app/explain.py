@@ -36,7 +36,10 @@ class FieldSchema:
 
 def find(kind: str, schema: JsonObject, fields: list[str]) -> FieldSchema:
     """Find a field, or raise an InputError that lists the valid ones."""
-    node, rules, own, required = schema, list[JsonObject](), _rules(schema), False
+    node = schema
+    rules = list[JsonObject]()
+    own = _rules(schema)
+    required = False
     lists: list[bool] = []
     for depth, field in enumerate(fields):
         node = node.get("items", node)
@@ -46,7 +49,8 @@ def find(kind: str, schema: JsonObject, fields: list[str]) -> FieldSchema:
             raise InputError(f"{where}.{field}", "no such field", f"Known here: {', '.join(known) or 'none'}")
         required = field in (node.get("required") or ())
         node = known[field]
-        rules, own = [*rules, *own], [*_rules(node), *_rules(node.get("items") or {})]
+        rules = [*rules, *own]
+        own = [*_rules(node), *_rules(node.get("items") or {})]
         lists.append("items" in node)
     return FieldSchema(node, rules, own, required, tuple(lists))
 
@@ -67,10 +71,13 @@ def describe(kind: str, schema: JsonObject, fields: list[str]) -> list[str]:
 
 def _example(fields: list[str], found: FieldSchema) -> list[str]:
     """Show the field in a YAML fragment with a sample value."""
-    lines, indent, mark = [], "  ", ""
+    lines = []
+    indent = "  "
+    mark = ""
     for name, is_list in zip(fields[:-1], found.lists, strict=False):
         lines.append(f"{indent}{mark}{name}:")
-        indent, mark = f"{indent}{' ' * len(mark)}  ", "- " if is_list else ""
+        indent = f"{indent}{' ' * len(mark)}  "
+        mark = "- " if is_list else ""
     return [*lines, f"{indent}{mark}{fields[-1]}: {_value(found.node)}"]
 
 

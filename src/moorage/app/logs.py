@@ -139,7 +139,8 @@ class LogReader:
         return found
 
     async def _pods(self) -> list[JsonObject]:
-        resource, key = self.resource, self.key
+        resource = self.resource
+        key = self.key
         if resource.kind not in (*_WITH_PODS, "KeystoneIdentityBackend") and resource not in (*_WITH_SELECTOR, PODS):
             kinds = ", ".join((*_WITH_PODS, "KeystoneIdentityBackend", "deployment", "statefulset", "job"))
             raise InputError(resource.kind, "this kind has no pods", f"Use {kinds} or pod")

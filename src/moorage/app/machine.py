@@ -140,7 +140,8 @@ class _Handlers:
 
 class _Handler:
     def __init__(self, handlers: _Handlers, path: str) -> None:
-        self._handlers, self._path = handlers, path
+        self._handlers = handlers
+        self._path = path
 
     async def __call__(self, review: JsonObject) -> JsonObject:
         if self._handlers.operator is None:

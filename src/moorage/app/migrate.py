@@ -99,7 +99,8 @@ def _definition_findings(crd: JsonObject, kind: Kind[Any]) -> Iterator[Finding]:
     spec = crd["spec"]
     stored = (crd.get("status") or {}).get("storedVersions") or ()
     for index, version in enumerate(spec["versions"]):
-        name, path = version["name"], f"spec.versions[{index}]"
+        name = version["name"]
+        path = f"spec.versions[{index}]"
         if name == kind.version:
             continue
         if name in stored:

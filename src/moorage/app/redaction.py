@@ -83,7 +83,8 @@ def without_secrets(node: Any, name: str = "") -> Any:
 
 def _list(items: list[Any], name: str) -> list[Any]:
     """Redact a list, including an item that follows an option such as `--password`."""
-    found, hides = [], False
+    found = []
+    hides = False
     for item in items:
         found.append(HIDDEN if hides and isinstance(item, str) else without_secrets(item, name))
         hides = isinstance(item, str) and _ENDS_IN_OPTION.search(item) is not None

@@ -38,7 +38,8 @@ def read_values(files: Sequence[str], literals: Sequence[str]) -> dict[str, str]
 
 def _file_entries(item: str) -> Iterator[tuple[str, bytes]]:
     key, _, name = item.partition("=") if "=" in item else ("", "", item)
-    option, path = f"--from-file {item}", Path(name)
+    option = f"--from-file {item}"
+    path = Path(name)
     if not name or (name == "-" and not key):
         raise InputError(option, "needs a key and a path", "Write it like password=./file, or password=- for a pipe")
     try:

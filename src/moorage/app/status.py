@@ -64,28 +64,30 @@ def state_of(obj: JsonObject) -> State:
     named = ready.message.partition(":")[0] if ready else ""  # Ready names the first cause by its type
     cause = ready if is_ready or not causes else conditions.find(causes, named) or causes[0]
     if obj["metadata"].get("deletionTimestamp"):
-        reason, message = "Deleting", "the deletion has not been reconciled yet"
+        reason = "Deleting"
+        message = "the deletion has not been reconciled yet"
         if ready and not ready.is_true:
             message = ready.message
     elif cause is None:
-        reason, message = (
-            "NotReconciled",
-            "no controller has reconciled it yet; is `moorage up` or `moorage run` running?",
-        )
+        reason = "NotReconciled"
+        message = "no controller has reconciled it yet; is `moorage up` or `moorage run` running?"
     elif ready and ready.is_true and not current:
-        reason, message = "Reconciling", "the latest change has not been reconciled yet"
+        reason = "Reconciling"
+        message = "the latest change has not been reconciled yet"
     else:
         reason = cause.reason
         message = without_notice(cause.message) + pending_notice(ready)
     key = key_of(obj)
     since = cause.last_transition_time if cause else obj["metadata"].get("creationTimestamp", "")
-    stored, service = tuple(status.get("conditions") or ()), status.get("volumeService")
+    stored = tuple(status.get("conditions") or ())
+    service = status.get("volumeService")
     return State(obj["kind"], key.namespace, key.name, is_ready, reason, message, since, stored, service)
 
 
 def with_rollout_condition(deployment: JsonObject) -> JsonObject:
     """Give a Deployment one condition, Ready, which is True once only updated and available pods are left."""
-    status, desired = deployment.get("status") or {}, deployment["spec"].get("replicas", 1)
+    status = deployment.get("status") or {}
+    desired = deployment["spec"].get("replicas", 1)
     updated, available, total = (status.get(name, 0) for name in ("updatedReplicas", "availableReplicas", "replicas"))
     done = updated == available == total == desired
     ready = {

@@ -74,7 +74,8 @@ class Held(NamedTuple):
 
 def held_change(obj: JsonObject) -> Held:
     """Return the change that is held back now, or raise RefusedError."""
-    subject, status = f"{obj['kind']} {key_of(obj)}", obj.get("status") or {}
+    subject = f"{obj['kind']} {key_of(obj)}"
+    status = obj.get("status") or {}
     if status.get("observedGeneration", 0) < obj["metadata"].get("generation", 0):
         raise RefusedError(subject, "its latest change has not been reconciled yet", "Try again in a moment")
     failing = [item for item in conditions.from_wire(status.get("conditions")) if not item.is_true]
@@ -111,7 +112,8 @@ async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = 
     if keys == "fernet" and not force and now < (safe := tokens_expired_at(obj, spec)):
         why = "rotating again now would log out users whose tokens predate the last rotation"
         raise RefusedError(str(named), why, f"Wait until {format_timestamp(safe)}, or add --force")
-    changes, before = {ROTATED_AT: _LONG_AGO}, _annotations(obj)
+    changes = {ROTATED_AT: _LONG_AGO}
+    before = _annotations(obj)
     if WRITTEN_AT not in before and ROTATED_AT in before:  # the only record of when pods were last given new keys
         changes[WRITTEN_AT] = before[ROTATED_AT]
     await annotate(client, secret, obj, changes)

@@ -36,7 +36,8 @@ def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]
         return
     rows = [tuple(map(printable, row)) for row in rows]
     widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header) - 1)]
-    start, columns = sum(widths) + 2 * len(widths), shutil.get_terminal_size().columns
+    start = sum(widths) + 2 * len(widths)
+    columns = shutil.get_terminal_size().columns
     beside = columns - start >= _MESSAGE_WIDTH
     indent = " " * (start if beside else 2)
     plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"

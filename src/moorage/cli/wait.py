@@ -45,7 +45,8 @@ def command(selection: Selection, condition: str, timeout: str, output: Output) 
     awaited = _awaited(selection.kind, condition)
 
     async def follow(client: Client, where: str) -> list[JsonObject]:
-        deadline, states = asyncio.get_running_loop().time() + seconds, []
+        deadline = asyncio.get_running_loop().time() + seconds
+        states = []
         for named in await selection.resolve(client, where, kinds=awaited):
             type_ = awaited[named.resource.kind]
             progress = Progress(f"{type_} did not become True within {timeout}", quiet=output is Output.json)

@@ -42,7 +42,8 @@ class _Hashing:
     """A source for tarfile that hashes what is read."""
 
     def __init__(self, source: IO[bytes], update: Callable[[bytes], None]) -> None:
-        self._source, self._update = source, update
+        self._source = source
+        self._update = update
 
     def read(self, size: int = -1, /) -> bytes:
         chunk = self._source.read(size)
@@ -54,7 +55,8 @@ class Writer:
     """Adds entries to an archive. A directory must be added before its contents."""
 
     def __init__(self, tar: tarfile.TarFile) -> None:
-        self._tar, self.digest = tar, hashlib.sha256()
+        self._tar = tar
+        self.digest = hashlib.sha256()
 
     def add(self, entry: tarfile.TarInfo, content: IO[bytes] | None = None) -> None:
         self.digest.update(_describe(entry))

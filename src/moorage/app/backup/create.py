@@ -137,7 +137,8 @@ class _Copy:
     @contextmanager
     def _snapshot(self, path: Path, *, check: bool = False) -> Iterator[IO[bytes]]:
         """Copy a database in one transaction with SQLite's backup API. `check` also checks the copy's structure."""
-        copy, deadline = self.scratch / "snapshot", time.monotonic() + _BUSY_SECONDS
+        copy = self.scratch / "snapshot"
+        deadline = time.monotonic() + _BUSY_SECONDS
 
         def progress(status: int, _remaining: int, _total: int) -> None:
             if status != sqlite3.SQLITE_DONE and time.monotonic() > deadline:

@@ -91,7 +91,9 @@ def _horizon(logins: Logins) -> Output:
 def _keystone(identity: Identity, current: Deployment) -> Output:
     settings: JsonObject = {}
     conf: JsonObject = {"keystone": settings}
-    secrets, volumes, mounts = [], [], []
+    secrets = []
+    volumes = []
+    mounts = []
     if files := identity_parts.domain_files(identity):
         settings |= identity_parts.DOMAIN_DRIVERS
         secrets.append(secret(_DOMAINS, files))

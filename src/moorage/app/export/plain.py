@@ -33,7 +33,8 @@ def layout(cloud: Cloud) -> Output:
 
 
 def _keystone(identity: Identity) -> Output:
-    domains, federation = identity_parts.domain_files(identity), identity.federation
+    domains = identity_parts.domain_files(identity)
+    federation = identity.federation
     for name, content in domains.items():
         yield _file(f"{identity_parts.DOMAINS_DIR}/{name}", content, "Keystone", "Keystone's", secret=True)
     yield from identity_parts.domain_requests(identity)

@@ -57,7 +57,8 @@ def _keystone_template(identity: Identity, secrets: list[JsonObject]) -> JsonObj
     """Return the fields of `spec.keystone.template`, and add the Secrets that they name."""
     settings: JsonObject = {}
     template: JsonObject = {}
-    volumes, mounts = [], []
+    volumes = []
+    mounts = []
     if files := identity_parts.domain_files(identity):
         settings |= identity_parts.DOMAIN_DRIVERS
         secrets.append(secret(_DOMAINS, files))

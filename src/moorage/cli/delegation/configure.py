@@ -48,7 +48,8 @@ def configure(
     from moorage.delegation.admin.snippets import Svid, snippets
     from moorage.delegation.config import load_config
 
-    config, service = load_config(config_path), service.lower()
+    config = load_config(config_path)
+    service = service.lower()
     trust_domain = config.spiffe.trust_domain if config.spiffe else "unused.invalid"
     svid = Svid(spiffe_id or f"spiffe://{trust_domain}/service/{service}", **source)
     found = snippets(service, config, svid, route, service_type)

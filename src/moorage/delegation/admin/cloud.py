@@ -22,7 +22,8 @@ SERVICE_TYPE: Final = "delegation"
 
 class Cloud:
     def __init__(self, region: CloudRegion, endpoint: str | None) -> None:
-        self._region, self._endpoint = region, endpoint
+        self._region = region
+        self._endpoint = endpoint
         self._session = region.get_session()
 
     def project_id(self) -> str:

@@ -46,9 +46,12 @@ def user_name(cloud: Cloud, user_id: str) -> str:
 
 def replacement(trust: JsonObject, service: JsonObject | None, now: datetime) -> JsonObject:
     """Return a report row. `service_grant` is the request that the trustor would send, if one can replace the trust."""
-    obstacles, notes, grant = list(_obstacles(trust, service)), list(_differences(trust)), None
+    obstacles = list(_obstacles(trust, service))
+    notes = list(_differences(trust))
+    grant = None
     if service and not obstacles:
-        expiry, limit = trust.get("expires_at"), service["max_grant_lifetime"]
+        expiry = trust.get("expires_at")
+        limit = service["max_grant_lifetime"]
         if limit and (expiry is None or datetime.fromisoformat(expiry) > now + timedelta(seconds=limit)):
             expiry = None
             notes.append(f"the grant would expire after {limit} seconds")

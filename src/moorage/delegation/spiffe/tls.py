@@ -33,7 +33,8 @@ class ServerTls:
     """Without `bundles`, clients are not asked for a certificate. With them, refresh them first."""
 
     def __init__(self, certificate: CertificateOptions, bundles: TrustBundles | None) -> None:
-        self._certificate, self._bundles = certificate, bundles
+        self._certificate = certificate
+        self._bundles = bundles
         self._option = "interface_internal.cert_file" if bundles else "interface_public.cert_file"
         self._peers: WeakKeyDictionary[ssl.SSLObject, _Peer] = WeakKeyDictionary()
         self._failure = ""

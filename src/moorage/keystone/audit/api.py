@@ -65,7 +65,8 @@ class Api:
         query["limit"] = _PAGE_SIZE  # overrides list_limit where the release allows it
         found: dict[Any, JsonObject] = {}
         for _ in range(PAGE_LIMIT):
-            page, before = self.get(path, query), len(found)
+            page = self.get(path, query)
+            before = len(found)
             found |= {item.get("id", repr(item)): item for item in _items(path, page, collection)}
             if not (link := _next_link(page)):
                 return Listing([*found.values()], not page.get("truncated"))
@@ -84,7 +85,9 @@ class Api:
             self._session.invalidate()
             self._log_in()
             response = self._send(method, path, params=query, json=body, allow_reauth=False)
-        request, status, decoded = f"{method} {path}", response.status_code, _decoded(response)
+        request = f"{method} {path}"
+        status = response.status_code
+        decoded = _decoded(response)
         if status >= 400:
             raise error_of(request, status, decoded, [*self._secrets, response.request.headers.get("X-Auth-Token", "")])
         if status == 204:

@@ -70,7 +70,8 @@ def _refuse_file(name: str) -> str:
 
 
 def _provider(snapshot: Snapshot, provider: JsonObject, label: str, result: Imported) -> None:
-    protocols, issuers = [*snapshot.protocols[provider["id"]].items.values()], provider.get("remote_ids") or []
+    protocols = [*snapshot.protocols[provider["id"]].items.values()]
+    issuers = provider.get("remote_ids") or []
     if not provider.get("enabled"):
         raise InputError(label, "it is disabled")
     if not protocols:

@@ -75,7 +75,8 @@ def collect(
 
 class _Reader:
     def __init__(self, api: Api, progress: Progress) -> None:
-        self._api, self._progress = api, progress
+        self._api = api
+        self._progress = progress
         self._roles: Collection[JsonObject] = Collection()
         self._unreachable = 0
         self._failed_domains: set[str] = set()
@@ -154,7 +155,8 @@ class _Reader:
 
     def read_mapped_roles(self) -> None:
         """A rule may also name a role of the user's domain, which the list of roles leaves out."""
-        snapshot, rules = self.snapshot, list(rules_of(self.snapshot))
+        snapshot = self.snapshot
+        rules = list(rules_of(self.snapshot))
         missing = {name for rule in rules for name in rule.role_names()}
         missing -= {role["name"] for role in self._roles.items.values()}
         domains = {provider.get("domain_id") for provider in snapshot.providers.items.values()}
@@ -231,7 +233,8 @@ class _Reader:
     def _collection(
         self, what: str, path: str, key: str, query: Mapping[str, str] | None = None
     ) -> Collection[JsonObject]:
-        gaps, items = len(self.snapshot.gaps), []
+        gaps = len(self.snapshot.gaps)
+        items = []
         with self._reading(what):
             items = self._list(what, path, key, query)
         return Collection({item["id"]: item for item in items}, is_complete=len(self.snapshot.gaps) == gaps)
@@ -246,7 +249,8 @@ class _Reader:
     @contextmanager
     def _reading(self, what: str, *, may_be_absent: bool = False, domain: str | None = None) -> Iterator[None]:
         """`domain` is the one whose directory the request may use, or "" if that is not known."""
-        unreachable, self._unreachable = self._unreachable + 1, 0
+        unreachable = self._unreachable + 1
+        self._unreachable = 0
         try:
             with self._remembering_failure(domain):
                 yield

@@ -46,7 +46,8 @@ class _Parser(iniparser.BaseParser):
     def assignment(self, key: str, value: list[str]) -> None:
         if not self._section:
             raise iniparser.ParseError("An option appears before the first [section]", self._line, "")
-        text, earlier = "\n".join(value), self.settings.get((self._section, key))
+        text = "\n".join(value)
+        earlier = self.settings.get((self._section, key))
         repeated = earlier is not None and (earlier.repeated or earlier.value != text)
         self.settings[self._section, key] = Setting(text, self._line, repeated)
 
@@ -78,7 +79,10 @@ class _References(dict[str, str]):
     def __init__(
         self, file: str, ldap: Mapping[str, Setting], resolved: dict[str, str], chain: tuple[str, ...]
     ) -> None:
-        self._file, self._ldap, self._resolved, self._chain = file, ldap, resolved, chain
+        self._file = file
+        self._ldap = ldap
+        self._resolved = resolved
+        self._chain = chain
 
     def value(self) -> str:
         name = self._chain[-1]

@@ -147,7 +147,8 @@ def _replace_unwritable(values: dict[str, str], result: Imported) -> None:
 
 
 def _bind_secret(values: dict[str, str], result: Imported) -> JsonObject:
-    user, password = values.pop("user", ""), values.pop("password", "")
+    user = values.pop("user", "")
+    password = values.pop("password", "")
     if not (user and password):
         result.left_out.append("user or password is not set, and Moorage does not support anonymous binds")
     if space := false_space(user, prose=False):
@@ -159,7 +160,8 @@ def _bind_secret(values: dict[str, str], result: Imported) -> JsonObject:
 
 def _tls(values: dict[str, str], result: Imported, read_file: ReadFile) -> JsonObject:
     """Move the trusted CAs into a Secret, since the paths do not exist in Keystone's pods."""
-    file, folder = values.pop("tls_cacertfile", ""), values.pop("tls_cacertdir", "")
+    file = values.pop("tls_cacertfile", "")
+    folder = values.pop("tls_cacertdir", "")
     url = values.get("url", "")
     start_tls = values.get("use_tls", "")
     may_use_tls = bool(file or folder) and (_is_unfilled(url) or _is_unfilled(start_tls))

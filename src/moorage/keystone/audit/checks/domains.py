@@ -68,7 +68,8 @@ def _escapes(label: str, ldap: Mapping[str, str]) -> Iterator[Finding]:
 
 
 def _transport(label: str, ldap: Mapping[str, str]) -> Iterator[Finding]:
-    urls, starts_tls = ldap.get("url", "ldap://localhost").lower(), ldap.get("use_tls", "").lower() in TRUE_WORDS
+    urls = ldap.get("url", "ldap://localhost").lower()
+    starts_tls = ldap.get("use_tls", "").lower() in TRUE_WORDS
     if "ldap://" in urls and not starts_tls:
         yield Finding("ldap-without-tls", label, "the passwords of users travel to the directory unencrypted")
     if (starts_tls or "ldaps://" in urls) and ldap.get("tls_req_cert") in ("never", "allow"):

@@ -19,7 +19,8 @@ def check(snapshot: Snapshot) -> Iterator[Finding]:
 
 def _enabled_providers(snapshot: Snapshot) -> Iterator[Finding]:
     for id, protocols in snapshot.protocols.items():
-        provider, label = snapshot.providers.items[id], f"identity provider {id}"
+        provider = snapshot.providers.items[id]
+        label = f"identity provider {id}"
         if not provider.get("enabled"):
             continue
         if protocols.is_complete and not protocols.items:
