@@ -7,6 +7,7 @@ import fcntl
 import os
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -110,9 +111,13 @@ async def test_build_resumes_after_its_last_finished_stage(tmp_path: Path) -> No
     assert output == ["moorage/host:local: finish"]
 
 
-async def test_failed_build_reports_the_tools_output(tmp_path: Path) -> None:
+async def test_failed_build_reports_the_tools_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "mmdebstrap").write_text('#!/bin/sh\ncat "$(dirname "$0")/w/sources.list"\nexit 1\n')
+    (tmp_path / "mmdebstrap").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setattr("moorage.node.images.build.debian_sources", AsyncMock(side_effect=lambda suite: f"no {suite}"))
     (tmp_path / "image.toml").write_text('name = "x"\ntag = "1"\nsuite = "nosuchsuite"\n')
-    with pytest.raises(ImageBuildError, match="nosuchsuite"):
+    with pytest.raises(ImageBuildError, match="mmdebstrap failed: no nosuchsuite"):
         await Build(load(tmp_path), tmp_path / "w", lambda _: None).run()
 
 

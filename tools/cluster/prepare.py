@@ -18,7 +18,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from images import ROOT, Builder, Image, explain, images
 
-from moorage.node.images.build import debian_sources
+from moorage.node.images.sources import debian_sources
 
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import getpass
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -15,10 +16,10 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from moorage.app.machine import IMAGES
-from moorage.core.errors import ExternalError
+from moorage.core.errors import ExternalError, MoorageError
 from moorage.linux import check_calls
-from moorage.node.images.build import ImageBuildError, debian_sources
 from moorage.node.images.recipe import LoadedRecipe, load
+from moorage.node.images.sources import MissingKeyring, debian_sources
 from moorage.node.images.store import default_cache
 
 DEMO_IMAGES = {
@@ -170,16 +171,23 @@ def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Check]:
     has_uv = bool(find_spec("uv") or shutil.which("uv"))
     yield Check("uv", has_uv, "installed" if has_uv else "not installed (builds images)", fix="Run `pip install uv`")
     for suite in sorted({recipe.file.suite for recipe in recipes}):
-        try:
-            asyncio.run(debian_sources(suite))
-            problem = ""
-        except (ImageBuildError, OSError):
-            problem = f"apt has no package lists for Debian {suite}, from which images are built"
-        fix = f"Run `apt-get update`. On another release, add Debian {suite} to apt's sources first"
-        yield Check("apt sources", not problem, problem or f"Debian {suite}", fix=fix)
+        yield _apt_sources(suite)
     if os.geteuid():
         yield _program("newuidmap", "uidmap", "builds images without root")
         yield _subordinate_ids()
+
+
+def _apt_sources(suite: str) -> Check:
+    name = "apt sources"
+    try:
+        sources = asyncio.run(debian_sources(suite))
+    except MissingKeyring as error:
+        return Check(name, False, f"{error.what} {error.why}", package=error.what)
+    except MoorageError as error:
+        return Check(name, False, f"{error.what} {error.why}", fix=error.fix)
+
+    hosts = dict.fromkeys(re.findall(r"://(?:\S*@)?([^/\s]+)", sources))
+    return Check(name, True, f"Debian {suite} from {', '.join(hosts) or 'local sources'}")
 
 
 def _subordinate_ids() -> Check:

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from moorage.core.errors import ExternalError
 from moorage.node.images.recipe import LoadedRecipe, PythonPart
+from moorage.node.images.sources import debian_sources
 
 Progress = Callable[[str], None]
 
@@ -169,18 +170,6 @@ def _host_tree(root: Path) -> None:
         _copy_in(Path("/etc") / name, root / "etc" / name)
     (root / "etc/passwd").write_text("root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534::/:/usr/sbin/nologin\n")
     (root / "etc/group").write_text("root:x:0:\nnogroup:x:65534:\n")
-
-
-async def debian_sources(suite: str) -> str:
-    """Return the host's apt sources for `suite`, including updates and security."""
-    line = "deb $(REPO_URI) $(RELEASE) $(COMPONENT)"
-    command = ("apt-get", "indextargets", "--format", line, "Created-By: Packages", "Origin: Debian")
-    process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE)
-    out, _ = await process.communicate()
-    found = [item for item in out.decode().splitlines() if item.split()[2].split("-")[0] == suite]
-    if not found:
-        raise ImageBuildError(f"Debian {suite}", "apt has no source for it", "Run apt-get update, or add its sources")
-    return "\n".join(dict.fromkeys(found)) + "\n"
 
 
 def _python_part(recipe: LoadedRecipe) -> PythonPart:
