@@ -86,7 +86,7 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 
 acceptance: .venv/.ready  ## run the slow suites, and the tests on other releases (needs root; not in CI)
 	@$(APT) $(TEST_SERVERS) python3-venv haproxy $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV)
-	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud python
+	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/pythons.py)

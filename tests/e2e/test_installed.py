@@ -1,12 +1,15 @@
-"""Install Moorage from a wheel and from a git URL, and run the LDAP demo outside the checkout."""
+"""Install Moorage from a wheel and from a git URL, and run the demos and an audit outside the checkout."""
 
+import os
 import re
 import shutil
 import sys
+import tempfile
 import zipfile
 from pathlib import Path
 
 import pytest
+from tests.real.keystone import PASSWORD, keystone
 from tests.real.process import Command, running
 from tests.real.wheels import build_wheel, run, user_environment
 from uv import find_uv_bin
@@ -14,6 +17,7 @@ from uv import find_uv_bin
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 ROOT = Path(__file__).parents[2]
+ORDINARY_USER = 61_001
 
 
 @pytest.fixture(scope="module")
@@ -52,6 +56,24 @@ def user(tmp_path_factory):
     cache = tmp_path_factory.mktemp("cache")
     yield user_environment() | {"XDG_CACHE_HOME": str(cache)}
     shutil.rmtree(cache, ignore_errors=True)
+
+
+@pytest.fixture(scope="module")
+def conda():
+    """conda's Python 3.14 with pipx and uv, in a directory that every user can read."""
+    with tempfile.TemporaryDirectory(prefix="moorage-conda-") as name:
+        os.chmod(name, 0o755)
+        prefix = Path(name, "env")
+        run("micromamba", "create", "-qy", "-p", prefix, "--override-channels", "-c", "conda-forge", "python=3.14")
+        run(find_uv_bin(), "pip", "install", "--python", prefix / "bin/python", "pipx", "uv")
+        yield prefix
+
+
+@pytest.fixture
+def home():
+    """An ordinary user's home. pytest's own directories are private."""
+    with tempfile.TemporaryDirectory(prefix="moorage-home-") as name:
+        yield Path(name)
 
 
 def test_the_wheel_has_the_examples_and_no_fakes(wheel):
@@ -106,3 +128,40 @@ def test_the_other_demos_run_from_a_git_url(name, outcome, from_git, user, tmp_p
     pip, venv = from_git
     assert pip.child.wait() == 0, pip.tail()
     assert outcome in run(venv / "bin" / "moorage", "demo", name, cwd=tmp_path, env=user)
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("source", ["wheel", "git"])
+def test_the_demo_runs_on_condas_python(source, conda, wheel, repository, tmp_path):
+    requirement = wheel if source == "wheel" else f"git+{repository.as_uri()}"
+    run(find_uv_bin(), "venv", "--python", conda / "bin/python", tmp_path)
+    run(find_uv_bin(), "pip", "install", "--python", tmp_path, requirement)
+    assert "fry has a token" in run(tmp_path / "bin/moorage", "demo", cwd=tmp_path, env=user_environment())
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("install", ["pipx install ./*.whl", "uv tool install --python 3.14 git+file://$HOME/moorage"])
+def test_an_ordinary_user_installs_and_audits(install, conda, wheel, repository, home, tmp_path):
+    shutil.copy(wheel, home)
+    shutil.copytree(repository, home / "moorage")
+    run("chown", "-R", f"{ORDINARY_USER}:{ORDINARY_USER}", home)
+
+    as_user = ("setpriv", f"--reuid={ORDINARY_USER}", f"--regid={ORDINARY_USER}", "--clear-groups")
+    environment = user_environment() | {"HOME": str(home), "PATH": f"{home}/.local/bin:{conda}/bin:/usr/bin:/bin"}
+    run(*as_user, "sh", "-c", install, cwd=home, env=environment)
+
+    with keystone(tmp_path) as server:
+        environment |= {"OS_AUTH_URL": server.url, "OS_USERNAME": "admin", "OS_PASSWORD": PASSWORD}
+        environment |= {"OS_USER_DOMAIN_NAME": "Default", "OS_SYSTEM_SCOPE": "all"}
+        output = run(*as_user, "moorage", "keystone", "audit", cwd=home, env=environment)
+    assert f"{server.url}: 0 dangerous, 0 broken" in output
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("python", ["3.11", "3.14"])
+@pytest.mark.parametrize("platform", ["aarch64-manylinux_2_34", "aarch64-apple-darwin"])
+def test_the_dependencies_have_wheels_for_arm(platform, python, wheel, tmp_path):
+    (tmp_path / "requirements.in").write_text(str(wheel))
+    target = ("--python", sys.executable, "--python-version", python, "--python-platform", platform)
+    resolved = run(find_uv_bin(), "pip", "compile", *target, "--only-binary", ":all:", "requirements.in", cwd=tmp_path)
+    assert "cel-expr-python==" in resolved
