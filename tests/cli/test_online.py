@@ -154,7 +154,7 @@ def test_diff_ignores_server_managed_metadata(moorage: Run, served: Embedded, tm
     dump["metadata"]["resourceVersion"] = "1"
     (tmp_path / "dump.yaml").write_text(yaml.safe_dump(dump))
     done = moorage("diff", "dump.yaml", "--kubeconfig", served.kubeconfig)
-    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", "note: no differences\n")
 
 
 async def _dump(served: Embedded) -> JsonObject:
