@@ -1,6 +1,7 @@
 """The in-process delegation service with one granted workload, and agents that are stopped after each test."""
 
 import asyncio
+import signal
 from subprocess import DEVNULL, PIPE
 
 import pytest
@@ -8,6 +9,19 @@ from tests.agent.harness import COMMAND, Sidecar, finish
 from tests.delegation.harness import running_service
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 from tests.delegation.workloads.harness import CEILING, Issuer, audience, grant
+
+
+@pytest.fixture(autouse=True)
+def default_signals():
+    """A test run under nohup or in the background ignores these signals, and the agent would inherit that."""
+    ignored = [number for number in (signal.SIGHUP, signal.SIGINT) if signal.getsignal(number) == signal.SIG_IGN]
+    for number in ignored:
+        signal.signal(number, lambda *_: None)  # a child process resets a handler to the default
+
+    yield
+
+    for number in ignored:
+        signal.signal(number, signal.SIG_IGN)
 
 
 @pytest.fixture
