@@ -28,6 +28,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Reader]:
         yield Reader(up, copy(folder))
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("page", DEPLOYED)
 async def test_page_commands_succeed(page: str, reader: Reader) -> None:
     """Each page works whether or not the previous one was run."""

@@ -77,6 +77,7 @@ def _rewrite_example(folder: Path, documents: list[JsonObject]) -> None:
         (folder / file).write_text(yaml.safe_dump_all(chosen))
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("page", FEDERATED)
 async def test_page_commands_succeed(page: str, running: FederatedMachine, reader: Reader) -> None:
     """Users can also sign in wherever the page says so."""

@@ -57,6 +57,7 @@ def reader(fake: Fake, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rea
         )
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("page", POCKETID)
 async def test_page_commands_succeed(page: str, reader: Reader, fake: Fake) -> None:
     """Afterwards, the server is in the state that the page describes."""

@@ -8,7 +8,7 @@ from tests.e2e.federation.standalone import StandaloneKeystone
 from tests.fakes.idp import SamlFault
 from tests.real.chromium import chromium, fill_in, profile, send
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(300)]
 
 
 @pytest.mark.case("K21", "B40")

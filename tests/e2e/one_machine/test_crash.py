@@ -112,6 +112,7 @@ async def _assert_no_orphans(moorage_up: Machine) -> None:
         assert not orphans
 
 
+@pytest.mark.acceptance
 def test_second_machine_on_the_same_data_exits_3(moorage_up: Machine) -> None:
     done = subprocess.run(moorage_up.command, capture_output=True, text=True, timeout=60)
     assert done.returncode == 3

@@ -14,7 +14,7 @@ from tests.real.kubectl import MACHINE, Kubectl
 from moorage.core.meta import Key
 from moorage.kube import resources
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 NAMESPACE = "leaving"

@@ -12,7 +12,7 @@ from tests.e2e.cloud import BACKEND, KEYSTONE, Cloud, cloud, holds
 from tests.e2e.one_machine.machine import Machine, machine
 from tests.real.certificates import Authority
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")
