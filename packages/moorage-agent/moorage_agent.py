@@ -37,7 +37,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any, Callable, NamedTuple, NoReturn
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 LOOPBACK = "127.0.0.1"
 CLOUD_NAME = "workload"
