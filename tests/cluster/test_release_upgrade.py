@@ -86,12 +86,15 @@ def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, dir
 
 
 @pytest.mark.usefixtures("empty_cluster")
-def test_tokens_grants_and_revocations_survive_an_upgrade_from_the_second_release(cluster, directory, tmp_path):
-    keystone = deploy_example(cluster, install_release(cluster, "1aa9512"), directory)
+@pytest.mark.parametrize(("release", "retention_days", "cascade"), [("1aa9512", 0, False), ("c38b39f", 90, True)])
+def test_tokens_grants_and_revocations_survive_an_upgrade(
+    cluster, directory, tmp_path, release, retention_days, cascade
+):
+    keystone = deploy_example(cluster, install_release(cluster, release), directory)
     token, before = eventually(lambda: keystone.login("fry", "fry", "planetexpress"))
     delegation = Delegation.prepare(cluster, keystone, tmp_path)
     delegation.store_files()
-    install_release(cluster, "1aa9512", delegationService=DELEGATION_SERVICE | {"createStore": True})
+    install_release(cluster, release, delegationService=DELEGATION_SERVICE | {"createStore": True})
     client = delegation.register_heat(NAMESPACE)
     revoked = delegation.grant(client)
     delegation.revoke(revoked)
@@ -104,14 +107,14 @@ def test_tokens_grants_and_revocations_survive_an_upgrade_from_the_second_releas
     assert keystone.login("fry", "fry", "planetexpress")[1]["user"] == before["user"]
 
     [pod] = cluster.settle(SYSTEM, WORKLOAD)
-    assert not pod["spec"]["containers"][0]["image"].endswith(":1aa9512")
+    assert not pod["spec"]["containers"][0]["image"].endswith(f":{release}")
     assert cluster.wait(NAMESPACE, "delegatableservice/heat")["status"]["clientID"] == client
     assert delegation.redeem(pod["status"]["podIP"], kept)["scope"] == "member reader"
     assert delegation.redeem(pod["status"]["podIP"], revoked)["error"] == "invalid_grant"
     assert "service_grant.create" in delegation.command(pod, "audit", "--grant", revoked)
 
-    # The defaults of a new installation would delete audit events and disable grants.
+    # The service keeps the defaults of its release, because newer ones would delete audit events and disable grants.
     config = configparser.ConfigParser()
     config.read_string(cluster.get(SYSTEM, "configmap/moorage-delegation")["data"]["delegation.conf"])
-    assert config.getint("delegation", "audit_retention_days", fallback=0) == 0
-    assert not config.getboolean("delegation", "cascade_app_cred", fallback=False)
+    assert config.getint("delegation", "audit_retention_days", fallback=0) == retention_days
+    assert config.getboolean("delegation", "cascade_app_cred", fallback=False) == cascade

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/common.sh"
 cd "$HERE/../.."
 tests=(tests/cluster)
-[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py -k "not second_release")
+[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py -k "not revocations")
 pytest=(.venv/bin/python -m pytest --verbose --verbose --durations=10 -m "not acceptance" "${@:-${tests[@]}}")
 
 [ "$(id -u)" = 0 ] || fail "make cluster must run as root"
