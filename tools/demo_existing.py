@@ -183,7 +183,7 @@ def scenario(folder: Path, stack: contextlib.ExitStack) -> None:
         demo.plan()
 
         log("Start Moorage in one-machine mode")
-        demo.moorage("up --detach --data data --federation-metadata-allow-cidrs 127.0.0.1/32")
+        demo.moorage("up --detach --data data --allow-private-networks 127.0.0.1/32")
         stack.callback(demo.moorage, "down --data data")
 
         demo.adopt()

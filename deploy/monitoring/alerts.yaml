@@ -184,7 +184,7 @@ groups:
           description: >-
             The hourly fetch is failing. Logins use the last good document until the provider changes its signing key
             or validUntil passes. Read the operator's log, and check DNS, routing, certificates and
-            --federation-metadata-allow-cidrs.
+            --allow-private-networks.
       - alert: IdentityBackendCertificateEnds
         expr: >-
           keystone_operator_identity_backend_certificate_expiry_timestamp_seconds - time() < 7 * 86400

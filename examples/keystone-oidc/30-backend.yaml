@@ -13,8 +13,8 @@ spec:
   type: OIDC
   oidc:
     issuer: https://127.0.0.11:8443/realms/acme
-    # An address on loopback or in a private network is not fetched unless the operator is told to (--federation-metadata-allow-cidrs);
-    # at a public address leave endpoints out, and they are discovered.
+    # The operator fetches from a loopback or private address only with --allow-private-networks.
+    # If the issuer has a public address, leave out the endpoints, and they are discovered.
     endpoints:
       authorizationEndpoint: https://127.0.0.11:8443/realms/acme/protocol/openid-connect/auth
       tokenEndpoint: https://127.0.0.11:8443/realms/acme/protocol/openid-connect/token

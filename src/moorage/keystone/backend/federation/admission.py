@@ -117,7 +117,7 @@ def check_fetched(path: str, url: str | None) -> Iterator[str]:
     yield f"{path}: {host} is {what}, {allowed}"
 
 
-_FLAG: Final = "--federation-metadata-allow-cidrs"
+_FLAG: Final = "--allow-private-networks"
 
 
 _INTERNAL_HINTS: Final = {

@@ -1,5 +1,5 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.saml.idpMetadata.url: ::1 is a loopback address, and the operator fetches from one only if --federation-metadata-allow-cidrs names a loopback network
-  that contains it'
+- 'spec.saml.idpMetadata.url: ::1 is a loopback address, and the operator fetches from one only if --allow-private-networks names a loopback network that
+  contains it'
