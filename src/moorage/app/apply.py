@@ -46,6 +46,7 @@ async def apply_manifests(
     ordered = sorted(found, key=lambda item: _FIRST.index(item.kind) if item.kind in _FIRST else len(_FIRST))
     items = await locate(client, namespace, ordered, only_namespace=only_namespace)
     offline_warnings = await _validate(client, items)
+
     from_server: list[str] = []
     client.observe_warnings(from_server.append)
     for item in items:
@@ -59,6 +60,7 @@ async def apply_manifests(
             outcome = "created"  # its namespace is among the manifests
         except (BadRequest, Forbidden, Invalid) as error:
             raise RefusedError(item.place, str(error), "" if dry_run else "Later documents were not applied") from error
+
         warnings = [*from_server, *offline_warnings.get((item.manifest.kind, item.manifest.key), ())]
         if live and is_terminating(live):
             warnings.append("it is being deleted; apply it again when the deletion has finished")
@@ -92,6 +94,7 @@ async def _server_problems(client: Client, items: Sequence[Located]) -> list[str
     problems = []
     earlier_change = False
     new_namespaces = {item.key.name for item in items if item.resource == NAMESPACES}
+
     for item in items:
         if item.resource is None:
             problems.append(f"{item.place}: the server does not serve this kind. Install its CRD first")
@@ -99,6 +102,7 @@ async def _server_problems(client: Client, items: Sequence[Located]) -> list[str
         if not item.key.name:
             problems.append(f"{item.place}: metadata.name is required")
             continue
+
         is_ours = bool(kinds_in([item.manifest.object]))
         live = await _live(client, item)
         try:
@@ -112,6 +116,7 @@ async def _server_problems(client: Client, items: Sequence[Located]) -> list[str
         except (BadRequest, Forbidden, Invalid) as error:
             if not (is_ours and earlier_change):
                 problems.append(f"{item.place}: {error}")
+
     return problems
 
 

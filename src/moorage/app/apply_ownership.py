@@ -29,10 +29,12 @@ async def prepare(client: Client, resource: ResourceType, live: JsonObject, desi
         cleared = _release_emptied(fields, {"spec": desired.get("spec")})
         if not cleared and not _entries(live, _CLIENT_SIDE):
             return
+
         entry = {"manager": FIELD_MANAGER, "operation": "Apply", "apiVersion": resource.api_version}
         entries = [other for other in live["metadata"]["managedFields"] if other not in ours]
         entries.append({**entry, "fieldsType": "FieldsV1", "fieldsV1": fields})
         metadata = {"resourceVersion": live["metadata"]["resourceVersion"], "managedFields": entries}
+
         try:
             await client.patch(resource, key_of(live), {"metadata": metadata, **cleared})
         except Conflict:

@@ -83,13 +83,16 @@ def _type_errors(served: ServedType, obj: JsonObject) -> Iterator[FieldError]:
             elif path == _ENCODED.get(obj["kind"]) and not _is_base64(value):
                 plain = "stringData" if obj["kind"] == "Secret" else "data"
                 errors.append(FieldError(f"{path}[{key}]", ErrorType.INVALID, f"must be base64; or move it to {plain}"))
+
     for name in ("name", "namespace"):
         if type(meta.get(name)) in _TYPES:
             detail = _QUOTE.format(_TYPES[type(meta[name])])
             errors.append(FieldError(f"metadata.{name}", ErrorType.TYPE_INVALID, detail))
+
     if errors:
         yield from errors
         return
+
     served.structural.default(obj)
     for error in served.structural.validate(obj).errors:
         if error.type is ErrorType.TYPE_INVALID and "of type byte" not in error.detail:

@@ -195,6 +195,7 @@ async def locate(client: Client, namespace: str, found: Sequence[Manifest], *, o
     """Resolve each manifest's type and namespace. With `only_namespace`, another namespace raises InputError."""
     served: dict[tuple[str, str], ResourceType | None] = {}
     located = []
+
     for manifest in found:
         type_ = (manifest.object["apiVersion"], manifest.kind)
         if type_ not in served:
@@ -202,12 +203,15 @@ async def locate(client: Client, namespace: str, found: Sequence[Manifest], *, o
                 served[type_] = await resource_of(client, *type_)
             except InputError:
                 served[type_] = None
+
         resource = served[type_]
         obj = desired_state(manifest.object, resource, namespace) if resource else manifest.object
         item = Located(manifest._replace(object=obj), resource)
+
         if resource and resource.namespaced and only_namespace and item.key.namespace != namespace:
             raise InputError(item.place, f"is not in namespace {namespace}", "Omit -n, or change metadata.namespace")
         if resource and item.key.name:
             key_named(resource, *item.key)
         located.append(item)
+
     return located

@@ -76,6 +76,7 @@ async def read_credentials(client: Client, keystone: Keystone) -> Credentials:
     if identity is None:
         raise RefusedError(f"Keystone {keystone.metadata.name}", "has no Service yet", _wait_hint(keystone))
     endpoints = {"identity": identity}
+
     cinders = [item for item in await _cinders(client, keystone.metadata.namespace) if _uses(item, keystone)]
     if cinders:
         chosen = Key(cinders[0].metadata.namespace, cinders[0].metadata.name)
@@ -85,6 +86,7 @@ async def read_credentials(client: Client, keystone: Keystone) -> Credentials:
             endpoints["block-storage"] = url
         else:
             notes.append(f"Cinder {chosen} has no Service yet; run this command again once it is Ready")
+
     settings = keystone.spec.bootstrap
     return Credentials(settings.admin_user, password, settings.region, endpoints, tuple(notes))
 

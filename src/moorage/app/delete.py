@@ -61,6 +61,7 @@ class Deletion:
         deadline = asyncio.get_running_loop().time() + self.timeout
         stages = [(at, [*items]) for at, items in groupby(sorted(dict.fromkeys(doomed), key=_stage), _stage)]
         missing = 0
+
         for at, items in stages:
             pending: dict[Doomed, tuple[str, list[str]]] = {}
             for resource, key in items:
@@ -71,12 +72,14 @@ class Deletion:
                 except NotFound:
                     self.report(label_of(resource.kind, key.name), "not found", ())
                     missing += 1
+
             must_wait = not self.dry_run and (self.wait or (at < len(_OURS) and at != stages[-1][0]))
             outcome = "would be deleted" if self.dry_run else "deleted" if must_wait else "deletion requested"
             for (resource, key), (uid, consequences) in pending.items():
                 if must_wait:
                     await self._until_gone(resource, key, uid, deadline)
                 self.report(label_of(resource.kind, key.name), outcome, consequences)
+
         return missing
 
     async def _delete(self, resource: ResourceType, key: Key) -> tuple[str, list[str]]:

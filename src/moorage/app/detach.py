@@ -29,6 +29,7 @@ def start_detached(data: Path, argv: Sequence[str], relay: Callable[[str], None]
             relay(f"already running, with the options that it was started with. {fix}")
             return 0
         time.sleep(_POLL_INTERVAL)
+
     with (
         open(data / LOG, "ab", opener=lambda path, flags: os.open(path, flags, 0o600)) as log,
         (data / LOG).open(errors="replace") as output,
@@ -41,9 +42,11 @@ def start_detached(data: Path, argv: Sequence[str], relay: Callable[[str], None]
             # If another start has won the race for the directory, its result counts.
             failed = child.poll() is not None and process_in(data, State.RUNNING) is None
             ready = process_in(data, State.READY) is not None
+
             for line in output.readlines():
                 if not line.startswith(_NOT_RELAYED):
                     relay(line.rstrip("\n"))
+
             if ready:
                 return 0
             if failed:

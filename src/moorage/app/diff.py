@@ -39,6 +39,7 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
     client.observe_warnings(from_server.append)
     before: list[JsonObject] = []
     after: list[JsonObject] = []
+
     for manifest in found:
         resource = await resource_of(client, manifest.object["apiVersion"], manifest.kind)
         desired = desired_state(manifest.object, resource, namespace)
@@ -48,19 +49,23 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
         except (BadRequest, Forbidden, Invalid) as error:
             refused.append(f"{manifest.file}: document {manifest.document}: {error}")
             continue
+
         lines += unified(_shown(live), _shown(future), f"{manifest.kind} {_where(desired)}")
         before += [live] if live else []
         after.append(future)
         accepted.append(manifest._replace(object=desired))
         place = (manifest.file, manifest.document, manifest.kind, *key_of(desired))
         warnings += [Finding(*place, "warning", path_of(text), "Warning", text) for text in from_server]
+
     # The server runs no admission in a namespace that does not exist yet, or before the webhooks are installed.
     offline = lint(accepted, before, admissions_of(kinds_in(after))).findings
     warnings += [finding for finding in offline if finding.severity == "warning"]
+
     old = await rendered(client, before)
     new = await rendered(client, after)
     for name in sorted(old.keys() | new.keys()):
         lines += unified(old.get(name), new.get(name), f"file {name}")
+
     return Comparison(lines, refused, list(dict.fromkeys(warnings)))
 
 

@@ -41,17 +41,20 @@ def find(kind: str, schema: JsonObject, fields: list[str]) -> FieldSchema:
     own = _rules(schema)
     required = False
     lists: list[bool] = []
+
     for depth, field in enumerate(fields):
         node = node.get("items", node)
         known = node.get("properties") or {}
         if field not in known:
             where = ".".join([kind, *fields[:depth]])
             raise InputError(f"{where}.{field}", "no such field", f"Known here: {', '.join(known) or 'none'}")
+
         required = field in (node.get("required") or ())
         node = known[field]
         rules = [*rules, *own]
         own = [*_rules(node), *_rules(node.get("items") or {})]
         lists.append("items" in node)
+
     return FieldSchema(node, rules, own, required, tuple(lists))
 
 

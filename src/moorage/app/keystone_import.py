@@ -43,6 +43,7 @@ def import_files(files: Sequence[str], options: ImportOptions, notes: list[str] 
     sources = [source for file in files for source in read_sources(file, notes)]
     if len(sources) > 1 and (options.name or options.domain or options.provider.issuer):
         raise InputError("--name, --domain and --issuer", "describe one file", "Import the files one at a time")
+
     results: dict[str, Imported] = {}
     for source in sources:
         settings = settings_in(source)
@@ -55,15 +56,18 @@ def import_files(files: Sequence[str], options: ImportOptions, notes: list[str] 
                 f"{source.label}: skipped: {why}" + (f" ({ldap.describe_driver(settings)})" if has_ldap else "")
             )
             continue
+
         result = _import_mapping(source, options) if settings is None else _import_domain(source, settings, options)
         if other := next((name for name, found in results.items() if found.key == result.key), None):
             why = f"would get the same name as {other}, {result.key.name}"
             raise InputError(source.label, why, "Import it separately with --name")
         results[source.label] = result
+
     if not results:
         raise InputError(
             ", ".join(files), "no domain has [identity] driver = ldap", "Only LDAP domains can be imported"
         )
+
     for finding in admission_findings(results):
         result = results[finding.file]
         (result.left_out if finding.severity == "error" else result.notes).append(finding.message)

@@ -57,11 +57,13 @@ async def run_manage(
     except NotFound as error:
         fix = f"Run `moorage wait Keystone {key.name} -n {key.namespace}` first"
         raise RefusedError(f"Keystone {key.name}", "has no Deployment yet", fix) from error
+
     job = key_of(await client.create(JOBS, manage_job(keystone, deployment, args)))
     try:
         pod = await _started_pod(client, job, start_timeout)
         async for line in client.logs(pod, container=PROFILE.name, follow=True):
             emit(line)
+
         while True:
             current = await client.get(PODS, pod)
             if ended := _state(current).get("terminated"):

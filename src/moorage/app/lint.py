@@ -47,6 +47,7 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
     findings: list[Finding] = []
     passed: list[Manifest] = []
     refused = 0
+
     for item in given:
         is_ours = (item.object["apiVersion"], item.kind) in ours
         errors: Sequence[FieldError] = ()
@@ -56,6 +57,7 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
             findings.append(_finding(item, "error", path, "Redacted", f"{path}: {fix}"))
             refused += is_ours
             continue
+
         if is_ours or _is_data(item.object):
             errors = _server_errors(item.object, previous.get((item.kind, item.key)))
             findings += [_finding(item, "error", error.path, error.type.value, error.message) for error in errors]
@@ -68,12 +70,15 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
             findings.append(
                 _finding(item, "error", "kind", "UnknownKind", f"no kind {item.kind}; did you mean {meant}?")
             )
+
         if errors:
             refused += is_ours
         else:
             passed.append(item)
+
     passed.sort(key=lambda item: item.kind != "ExternalKeystone")  # its settings decide what its backends may set
     result = lint(passed, stored, admissions)
+
     order = {place: at for at, place in enumerate(dict.fromkeys((item.file, item.document) for item in given))}
     findings = sorted((*findings, *result.findings), key=lambda finding: order[finding.file, finding.document])
     return result._replace(objects=result.objects + refused, findings=tuple(findings))

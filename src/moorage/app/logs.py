@@ -67,6 +67,7 @@ class LogReader:
         initial = await self._sources()
         if not initial:
             self.note("waiting for a pod")
+
         streams: dict[Source, asyncio.Task[bool]] = {}
         changed = asyncio.Event()
         watcher = asyncio.create_task(self._watch_pods(changed))
@@ -79,14 +80,17 @@ class LogReader:
                         tail = self.tail if source in initial else None
                         streams[source] = asyncio.create_task(self._copy(source, tail, follow=True))
                         streams[source].add_done_callback(lambda _: changed.set())  # a closed pipe ends the command
+
                 if finished:
                     await asyncio.gather(*streams.values())
                     return
+
                 await changed.wait()
                 changed.clear()
                 for task in (watcher, *streams.values()):
                     if task.done():
                         task.result()
+
                 finished = await retrying(self._finished, lambda error: self.note(str(error)))
                 sources = await retrying(self._remaining_sources, lambda error: self.note(str(error)))
         finally:
@@ -144,19 +148,23 @@ class LogReader:
         if resource.kind not in (*_WITH_PODS, "KeystoneIdentityBackend") and resource not in (*_WITH_SELECTOR, PODS):
             kinds = ", ".join((*_WITH_PODS, "KeystoneIdentityBackend", "deployment", "statefulset", "job"))
             raise InputError(resource.kind, "this kind has no pods", f"Use {kinds} or pod")
+
         root = await read(self.client, Named(resource, key))
         if resource == PODS:
             return [root]
         if resource in _WITH_SELECTOR:
             labels = selectors.text_of(root["spec"]["selector"])
             return [*(await self.client.list(PODS, key.namespace, labels=labels)).items]
+
         if is_external(root):
             raise InputError(
                 f"{resource.kind} {key}", "its ExternalKeystone has no pods here", "Read the cloud's own logs"
             )
+
         if resource.kind == "KeystoneIdentityBackend":
             resource = resource._replace(kind="Keystone", plural="keystones")
             key = Key(key.namespace, text_at(root, "spec", "keystoneRef", "name"))
+
         names = set(_pod_names(await read_tree(self.client, resource, key)))
         pods = [pod for pod in (await self.client.list(PODS, key.namespace)).items if key_of(pod).name in names]
         # The output of completed Jobs would bury the service's own log.

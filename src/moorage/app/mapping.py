@@ -36,9 +36,11 @@ def load_rules(file: str, name: str | None) -> Any:
         if bare is not None:
             return _checked_rules(file, *bare)
         given = manifests.parsed(text, file)
+
     found = [item for item in given if item.kind == "KeystoneIdentityBackend"]
     federated = [item for item in found if (item.object.get("spec") or {}).get("type") != "LDAP"]
     chosen = [item for item in federated if name in (None, item.key.name)]
+
     if not federated:
         what = (
             "contains LDAP backends only, and those have no mapping" if found else "contains no KeystoneIdentityBackend"
@@ -47,6 +49,7 @@ def load_rules(file: str, name: str | None) -> Any:
     if len(chosen) != 1:
         names = ", ".join(item.key.name for item in federated)
         raise InputError(file, f"OIDC and SAML backends in it: {names}", "Choose one with --name")
+
     return _declared(file, chosen[0].object)
 
 

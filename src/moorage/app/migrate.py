@@ -49,10 +49,12 @@ async def check(client: Client, namespace: str) -> Report:
     findings: list[Finding] = []
     live: dict[str, Sequence[JsonObject]] = {}
     count = 0
+
     for crd in (await client.list(CRDS)).items:
         spec = crd["spec"]
         if spec["group"] not in groups:
             continue
+
         kind = ours.get((spec["group"], spec["names"]["kind"]))
         objects = await _objects(client, crd, kind, namespace)
         count += len(objects)
@@ -61,12 +63,14 @@ async def check(client: Client, namespace: str) -> Report:
         else:
             findings += _definition_findings(crd, kind)
             live[kind.kind] = objects
+
     pruned: list[JsonObject] = []
     for kind in KINDS:  # parents precede the kinds that refer to them
         for obj in sorted(live.get(kind.kind, ()), key=lambda obj: obj["metadata"].get("creationTimestamp", "")):
             pruned.append(copied(obj))
             findings += _prune(kind, pruned[-1])
             findings += _unadopted(obj)
+
     # Admit them as new objects. An update is allowed to keep invalid values, which would hide them.
     findings += [
         Finding(item.kind, item.namespace, item.name, item.severity, item.path, item.rule, item.message)
@@ -103,6 +107,7 @@ def _definition_findings(crd: JsonObject, kind: Kind[Any]) -> Iterator[Finding]:
         path = f"spec.versions[{index}]"
         if name == kind.version:
             continue
+
         if name in stored:
             fix = f"store all objects as {kind.version}, then remove {name} from status.storedVersions"
             why = f"objects are stored as {name}, so the API server would refuse Moorage's CRD; {fix}"
@@ -110,6 +115,7 @@ def _definition_findings(crd: JsonObject, kind: Kind[Any]) -> Iterator[Finding]:
         elif version.get("served"):
             why = f"version {name} would no longer be served; move its clients and manifests to {kind.version}"
             yield _about(crd, "error", path, "UnsupportedVersion", why)
+
     for path, theirs, mine in (
         ("spec.scope", spec["scope"], "Namespaced"),
         ("spec.names.plural", spec["names"]["plural"], kind.plural),

@@ -25,16 +25,19 @@ def replace_files(out: Path, files: Mapping[str, bytes], record: str = _RECORD) 
         if sha256(path.read_bytes()).hexdigest() != digest:
             edited.append(path)
             continue
+
         path.unlink()
         with suppress(OSError):  # stop at the first folder that is not empty
             for folder in Path(name).parents[:-1]:
                 (out / folder).rmdir()
+
     # Record first, so that the next run can clean up after an interrupted one.
     if files or (out / record).exists():
         digests = {name: sha256(data).hexdigest() for name, data in sorted(files.items())}
         _write(out, record, json.dumps(digests, indent=1).encode())
     for name, data in files.items():
         _write(out, name, data)
+
     return edited
 
 

@@ -38,22 +38,27 @@ def render_files(paths: Sequence[str], out: Path, document: Sequence[str]) -> Re
     found = admit_files(paths)
     refused = [finding for finding in found.findings if finding.severity == "error"]
     rendered = render_keystone(found.admitted, found.others, fetched) + render_cinder(found.admitted, found.others)
+
     secrets = [obj for obj in found.others if obj["kind"] == "Secret"]
     deployed = [obj for obj in found.admitted if offline.deployed(obj)]
     servers = [offline.children(obj, secrets, settings().image, datetime.now(UTC)) for obj in deployed]
     children = [*rendered.children, *(child for server in servers for child in server.children)]
+
     skips = [(s.kind, s.key, s.why) for s in rendered.skipped]
     skips += [
         (obj["kind"], key_of(obj), server.why) for obj, server in zip(deployed, servers, strict=True) if server.why
     ]
+
     files = {f"{namespace}/files/{base}/{key}": data for (namespace, base, key), data in rendered.files.items()}
     names = sorted(files)
     for child in children:
         meta = child["metadata"]
         files[f"{meta['namespace']}/{child['kind'].lower()}/{meta['name']}.yaml"] = to_yaml([child]).encode()
+
     edited = [
         Note(str(path), "is no longer rendered, but was edited and is kept") for path in replace_files(out, files)
     ]
+
     rendered_kinds = {*keystone.SYSTEM.folders, *cinder.SYSTEM.folders}
     remote = [obj for obj in found.admitted if obj["kind"] not in rendered_kinds and obj not in deployed]
     warnings = [finding for finding in found.findings if finding.severity == "warning"]

@@ -124,12 +124,14 @@ async def served_resource(client: Client, name: str) -> ResourceType:
         return resource_named(name)
     except InputError as error:
         unknown = InputError(name, "unknown kind", f"{error.fix}, or another kind that the server has")
+
     word, _, group = name.lower().partition(".")
     groups = [item["preferredVersion"]["groupVersion"] for item in (await client.raw("GET", "/apis"))["groups"]]
     for api_version in ("v1", *groups):
         api_group, _, version = api_version.rpartition("/")
         if group not in ("", api_group, f"{version}.{api_group}"):
             continue
+
         try:
             served = await client.raw("GET", f"/apis/{api_version}" if api_group else "/api/v1")
         except TransportError:  # an aggregated API that is down must not hide the others
@@ -137,4 +139,5 @@ async def served_resource(client: Client, name: str) -> ResourceType:
         for item in served["resources"]:
             if "/" not in item["name"] and word in (item["name"], item["kind"].lower(), *item.get("shortNames", ())):
                 return ResourceType(api_group, version, item["kind"], item["name"], item["namespaced"])
+
     raise unknown

@@ -58,11 +58,13 @@ def state_of(obj: JsonObject) -> State:
     ready = conditions.find(found, "Ready")
     current = status.get("observedGeneration", 0) >= obj["metadata"].get("generation", 0)
     is_ready = bool(ready and ready.is_true and current)
+
     causes = [item for item in found if not item.is_true and item.type not in _INFORMATIONAL]
     if ready and ready.reason == PAUSED:  # the other conditions date from before the pause
         causes = []
     named = ready.message.partition(":")[0] if ready else ""  # Ready names the first cause by its type
     cause = ready if is_ready or not causes else conditions.find(causes, named) or causes[0]
+
     if obj["metadata"].get("deletionTimestamp"):
         reason = "Deleting"
         message = "the deletion has not been reconciled yet"
@@ -77,6 +79,7 @@ def state_of(obj: JsonObject) -> State:
     else:
         reason = cause.reason
         message = without_notice(cause.message) + pending_notice(ready)
+
     key = key_of(obj)
     since = cause.last_transition_time if cause else obj["metadata"].get("creationTimestamp", "")
     stored = tuple(status.get("conditions") or ())

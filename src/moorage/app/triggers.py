@@ -106,17 +106,20 @@ async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = 
     field, settings = ("fernet", spec.fernet) if keys == "fernet" else ("credentialKeys", spec.credential_keys)
     if settings.suspend:
         raise RefusedError(str(named), "rotation is suspended", f"Remove spec.{field}.suspend first")
+
     secret = Named(SECRETS, Key(named.key.namespace, f"{named.key.name}-{keys}-keys"))
     obj = await read(client, secret)
     now = datetime.now(UTC)
     if keys == "fernet" and not force and now < (safe := tokens_expired_at(obj, spec)):
         why = "rotating again now would log out users whose tokens predate the last rotation"
         raise RefusedError(str(named), why, f"Wait until {format_timestamp(safe)}, or add --force")
+
     changes = {ROTATED_AT: _LONG_AGO}
     before = _annotations(obj)
     if WRITTEN_AT not in before and ROTATED_AT in before:  # the only record of when pods were last given new keys
         changes[WRITTEN_AT] = before[ROTATED_AT]
     await annotate(client, secret, obj, changes)
+
     due = propagated_at(obj, None)
     wait = f"; it starts at {format_timestamp(due)}, when every pod has the current keys" if now < due else ""
     return f"rotation of the {keys} keys requested{wait}"

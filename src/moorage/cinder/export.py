@@ -79,6 +79,7 @@ def _describe(backend: CinderBackend, references: References) -> VolumeBackend |
     rbd = backend.spec.rbd
     key = None
     storage: Nfs | CephFiles | None = backend.spec.nfs
+
     if rbd is not None:
         name = rbd.key_secret_ref.name
         found = ceph.read_key(references.secret(backend.key.namespace, name), name)
@@ -89,8 +90,10 @@ def _describe(backend: CinderBackend, references: References) -> VolumeBackend |
         storage = CephFiles(
             rbd, config, ceph.keyring_name(rbd.cluster_name, rbd.user), ceph.keyring_file(rbd.user, key)
         )
+
     if isinstance(checked := render_files(backend, key), Unrenderable):
         return checked.cause
+
     assert storage is not None
     options = {name: value for name, value in backend_options(backend).items() if name not in _POD_OPTIONS}
     return VolumeBackend(backend.key, options, storage)

@@ -42,6 +42,7 @@ def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rende
     cinders = {key_of(obj): CINDER.parse(obj).resolved() for obj in _of_kind(objects, CINDER.kind)}
     attached: dict[Key, list[AttachedBackend]] = {key: [] for key in cinders}
     files: dict[Key, Bundle] = {}
+
     for obj in _of_kind(objects, BACKEND.kind):
         backend = BACKEND.parse(obj)
         parent = backend.key._replace(name=backend.spec.cinder_ref.name)
@@ -51,11 +52,13 @@ def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rende
             output.add_files(backend.metadata.namespace, found)
         else:
             output.skip(BACKEND.kind, backend.key, found)
+
         if parent in cinders:
             service = {"phase": "Projected" if isinstance(found, Bundle) else "Skipped"}
             attached[parent].append(AttachedBackend({**obj, "status": {"volumeService": service}}))
         elif isinstance(found, Bundle):
             output.skip(BACKEND.kind, backend.key, f'Cinder "{parent.name}" is not among the files, or was refused')
+
     targets: dict[Key, list[JsonObject]] = {key: [] for key in cinders}
     for obj in _of_kind(objects, BACKUP_BACKEND.kind):
         if (parent := parent_key(obj)) in cinders:
@@ -64,6 +67,7 @@ def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rende
             output.skip(
                 BACKUP_BACKEND.kind, key_of(obj), f'Cinder "{parent.name}" is not among the files, or was refused'
             )
+
     for key, cinder in cinders.items():
         mounted = {item.name: files[name].data for item in attached[key] if (name := key_of(item.stored)) in files}
         baseline = _render_cinder(
@@ -74,6 +78,7 @@ def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rende
             if baseline is not None and (bundle := files.get(backend.key)):
                 output.children.append(backend_manifests.projection_secret(cinder, backend, bundle))
                 output.children.append(backend_manifests.volume_deployment(cinder, backend, baseline, bundle.name))
+
         deployments = (child for child in output.children if child["kind"] == "Deployment")
         output.children += filter(None, (need.manifest for need in vertical_autoscalers(cinder, deployments).needs))
     return output.result()
@@ -107,12 +112,14 @@ def _render_cinder(
     names = [*secret_names(spec), *([target.pool.key_secret_ref.name] if target and target.pool else [])]
     secrets: Secrets = {name: references.secret(namespace, name) for name in names}
     policy = spec.policy_overrides.config_map_ref if spec.policy_overrides else None
+
     shared = render_shared(
         cinder, secrets, references.config_map(namespace, policy.name if policy else None), spec.open_stack_release
     )
     if not isinstance(shared, SharedObjects):
         output.skip(CINDER.kind, cinder.key, shared.message)
         return None
+
     output.add_files(namespace, shared.config)
     output.children += [action.manifest for action in shared.children(cinder)]
     output.children += filter(None, _workloads(cinder, shared.baseline))
@@ -123,6 +130,7 @@ def _render_cinder(
             migration_secret(cinder, storage_access(backends, mounted)),
         ],
     )
+
     backup = backup_files(cinder, target, backends, mounted, secrets) if target else None
     if isinstance(backup, BackupFiles):
         output.add_files(namespace, backup.bundle)

@@ -82,14 +82,17 @@ def _check_mount_options(text: str) -> Iterator[Finding]:
             " leave the field out for a soft one"
         )
         return
+
     if any(char.isspace() for char in text):
         yield f"{path}: contains whitespace, which mount may refuse; separate the options with commas only"
+
     pairs = [option.strip().partition("=") for option in text.split(",")]
     names = [name for name, _, _ in pairs]
     # The last of these options wins.
     mode = next((name for name in reversed(names) if name in ("hard", "soft", "softerr")), "hard")
     if mode == "hard":
         yield f"{path}: a hard mount blocks the service while the server is unreachable; use soft"
+
     versions = [value for name, _, value in pairs if name in ("vers", "nfsvers")]
     if not versions:
         yield f"{path}: names no NFS version, so each mount negotiates one; add nfsvers=4.1"

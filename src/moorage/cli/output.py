@@ -34,6 +34,7 @@ def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]
     if not sys.stdout.isatty():
         print_table(header, rows)
         return
+
     rows = [tuple(map(printable, row)) for row in rows]
     widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header) - 1)]
     start = sum(widths) + 2 * len(widths)
@@ -41,6 +42,7 @@ def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]
     beside = columns - start >= _MESSAGE_WIDTH
     indent = " " * (start if beside else 2)
     plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"
+
     for (*cells, message), colour in zip([header, *rows], ["", *colours], strict=True):
         lead = "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
         lines = textwrap.wrap(message, max(1, columns - len(indent)), break_long_words=False, break_on_hyphens=False)

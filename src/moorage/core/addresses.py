@@ -73,11 +73,13 @@ def _network(text: str) -> Network:
     entry = text.strip()
     if not entry:
         raise UnusableNetwork("an entry is empty; write networks like 10.20.0.0/16,fd00:1::/64")
+
     address, slash, _ = entry.partition("/")
     try:
         found = ip_network(entry, strict=False)
     except ValueError:
         raise UnusableNetwork(f"{entry} is not a network; write it like 10.20.0.0/16") from None
+
     if not slash:
         raise UnusableNetwork(f"{entry} has no prefix length; write {found} for this one address")
     if found.prefixlen == 0:
@@ -88,6 +90,7 @@ def _network(text: str) -> Network:
         raise UnusableNetwork(f"{entry} is an IPv4-mapped network; write it as IPv4")
     if found not in _LOOPBACK and (what := _never(found)):
         raise UnusableNetwork(f"{entry} can never be fetched from ({what})")
+
     return found
 
 

@@ -13,20 +13,24 @@ def fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
     """
     at = 0
     end = len(data)
+
     while at < end:
         tag, at = _varint(data, at)
         number = tag >> 3
         wire = tag & 7
+
         if wire == 0:
             value, at = _varint(data, at)
             yield number, value
             continue
+
         if wire == 2:
             size, at = _varint(data, at)
         elif wire in (1, 5):
             size = 8 if wire == 1 else 4
         else:
             raise ValueError(f"proto: illegal wireType {wire}")
+
         if at + size > end:
             raise ValueError("unexpected EOF")
         yield number, data[at : at + size]

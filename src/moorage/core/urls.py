@@ -29,12 +29,14 @@ def url_fault(url: str) -> str:
         return "must not contain a backslash: browsers read it as a slash"
     if "#" in url:
         return "must not have a fragment (#): it is never sent to a server"
+
     try:
         parts = urlsplit(url)
         host = parts.hostname or ""
         port = parts.port
     except ValueError:
         return "must name a host, and a port from 1 to 65535 if any"
+
     if "@" in parts.netloc:
         return "must not contain a user or a password: anyone who can read this object would see it"
     if port == 0 or parts.netloc.endswith(":"):

@@ -61,16 +61,19 @@ class _Loader(_Base):  # type: ignore[misc]
     def construct_map_tracking_duplicates(self, node: yaml.MappingNode) -> Iterator[dict[str, Any]]:
         result: dict[str, Any] = {}
         yield result
+
         own = sum(key.tag != _MERGE for key, _ in node.value)
         self.flatten_mapping(node)  # puts merged keys before the mapping's own
         inherited = len(node.value) - own
         written = set()
+
         for position, (key_node, value_node) in enumerate(node.value):
             if not isinstance(key_node, yaml.ScalarNode):
                 raise _at(key_node, "a key is not text; if this is a {{ template }}, render it first")
             name = _as_text(self.construct_object(key_node, deep=True))
             if self.hand_written and not name.isascii() and not key_node.style and (odd := _FALSE_SPACE.search(name)):
                 raise _at(key_node, f"a key has {character_name(odd[0][-1])}; replace it with a plain space")
+
             if name in written:
                 self._note(name, key_node)
             if position >= inherited:
@@ -289,12 +292,14 @@ def _measure(node: yaml.Node, known: dict[int, int], depth: int) -> int:
         return known[id(node)]
     if depth > _DEPTH:
         raise _at(node, f"nested more than {_DEPTH} deep")
+
     known[id(node)] = -1
     total = 1
     for child in _children(node):
         total += _measure(child, known, depth + 1)
         if total > NODES:
             raise _at(node, f"excessive aliasing: more than {NODES} values once aliases are written out")
+
     if node.tag == _INT and len(node.value) > _DIGITS:
         raise _at(node, f"a number of {len(node.value)} digits")
     known[id(node)] = total

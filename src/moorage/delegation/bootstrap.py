@@ -32,16 +32,19 @@ def write_config(directory: Path, options: Mapping[str, Mapping[str, object]], *
     create_directory(directory, 0o700)
     if not (directory / "master.key").exists():
         write_atomic(directory / "master.key", generate_master_key())
+
     parser = configparser.ConfigParser(interpolation=None)
     for section, values in options.items():
         parser[section] = {name: str(value) for name, value in values.items() if value is not None}
     parser.read_dict({"storage": {"master_key_file": "master.key"}})
     if dev:
         _add_dev_authority(directory / DEV_DIRECTORY, parser)
+
     text = io.StringIO()
     parser.write(text)
     path = directory / CONFIG_NAME
     write_atomic(path, text.getvalue().encode())
+
     try:
         return load_config(path)
     except InputError:

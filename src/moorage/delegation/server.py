@@ -49,12 +49,15 @@ async def run(config: Config) -> None:
             await ctx.keystone.implied_roles.refresh()
         except Unavailable as error:
             report_failure(error, "start")  # start anyway: offline validators need the JWKS during an outage
+
         for number in (signal.SIGTERM, signal.SIGINT):
             asyncio.get_running_loop().add_signal_handler(number, stop.set)
+
         async with serve(ctx) as background:
             _log.info("serving", public=config.oauth2.public_endpoint, internal=config.oauth2.internal_endpoint)
             for task in background:
                 task.add_done_callback(lambda _: stop.set())
+
             await stop.wait()
             for task in background:
                 if task.done():
@@ -118,19 +121,24 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
             if ctx.bundles
             else "store, master key and audit directory"
         )
+
         _load_tls(ctx)
         passed("server certificates")
+
         await check_account(ctx.keystone.client)
         LoginWait(config.delegation.audit_directory).check()
         passed("Keystone account")
         if warning := await ctx.keystone.endpoint_filter.warning():
             warn(warning)
+
         await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
         passed("policy")
+
         if config.workloads.enabled:
             async for warning in check_workloads(ctx):
                 warn(warning)
             passed("workloads")
+
         if config.notifications.transport_url_file:
             await notifications.check(config.notifications)
             passed("notifications")

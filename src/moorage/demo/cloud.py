@@ -63,6 +63,7 @@ class Cloud:
         """Log conditions as they change. Return the object once `done` is true, or None once it is deleted."""
         known = (resource, key) in self._shown  # an object followed earlier may already be deleted
         last = "it does not exist"
+
         try:
             async with asyncio.timeout(TIMEOUT) as limit:
                 async for obj in until(self.client, resource, key):
@@ -70,16 +71,19 @@ class Cloud:
                         if known:
                             break
                         continue
+
                     known = True
                     for last in self._changed(resource, key, obj):
                         self.console.log(f"  {last}")
                         limit.reschedule(asyncio.get_running_loop().time() + TIMEOUT)
+
                     if done(obj):
                         return obj
                     self.console.waiting_for = f"waiting for {resource.kind} {key.name}"
         except TimeoutError:
             why = f"nothing has changed for {TIMEOUT} s (last change: {last})"
             raise ExternalError(f"{resource.kind} {key.name}", why, "Run the demo again with --verbose") from None
+
         return None
 
     def _changed(self, resource: ResourceType, key: Key, obj: JsonObject) -> Iterator[str]:

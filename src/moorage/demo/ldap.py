@@ -35,16 +35,20 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         stack.callback(directory.stop)
         directory.load(example("keystone-ldap/directory.ldif"))
         directory.start()
+
         kubeconfig = await stack.enter_async_context(machine(console, folder / "data"))
         client = await stack.enter_async_context(Client(load_kubeconfig(str(kubeconfig))))
         demo = _Demo(console, Cloud(client, console), directory)
+
         await demo.attach()
         await demo.show_login()
         await demo.hold_back_wrong_password()
+
         if keep:  # the example's bind password stays valid
             await demo.set_bind_secret(demo.bind_password)
             demo.describe_directory()
             await console.keep_running([*exports(KUBECONFIG=kubeconfig), *_COMMANDS])
+
         await demo.rotate_password()
         await demo.stop_directory()
         await demo.detach()

@@ -48,18 +48,21 @@ async def read_body(request: web.BaseRequest, limit: int) -> bytes:
         return b""
     if (request.content_length or 0) > limit:
         raise BodyTooLarge
+
     body = bytearray()
     async with asyncio.timeout(BODY_TIMEOUT):
         try:
             if request.version == HttpVersion11 and request.headers.get("Expect", "").lower() == "100-continue":
                 await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
                 request.writer.output_size = 0  # the real response has not begun
+
             async for chunk in request.content.iter_any():
                 body += chunk
                 if len(body) > limit:
                     raise BodyTooLarge
         except (OSError, web.RequestPayloadError):
             raise web.HTTPBadRequest from None
+
     return bytes(body)
 
 

@@ -32,15 +32,18 @@ class SocksConnector(Connector):
         host = req.url.raw_host or ""
         tls = self._get_ssl_context(req)
         url = self._proxy
+
         proxy = Proxy(
             ProxyType.SOCKS5, url.raw_host or "", url.explicit_port or _DEFAULT_PORT, url.user, url.password, rdns=True
         )
+
         try:
             tunnel = await proxy.connect(host, req.port or 0)
         except ProxyError as error:
             raise ConnectError(f"the proxy refused the connection: {error}") from None
         except OSError as error:
             raise ConnectError(f"the proxy is unreachable: {error.strerror or error}") from None
+
         name = (req.server_hostname or host) if tls else None
         try:
             loop = asyncio.get_running_loop()

@@ -68,18 +68,22 @@ def render(
     """
     others = tuple(others)
     external = _render_external(objects, others, Documents(documents or {}, now or datetime.now(UTC)))
+
     keystones = {namespaced_key(obj): obj for obj in objects if obj["kind"] == KEYSTONE.kind}
     generated = [
         {**obj, "kind": "Secret", "metadata": {"namespace": key.namespace, "name": name}}
         for key in keystones
         for name, obj in placeholders.secrets(key).items()
     ]
+
     references = References([*generated, *others])
     fetched = Documents(documents or {}, now or datetime.now(UTC))
     backends = [obj for obj in objects if obj["kind"] == BACKEND.kind and not is_external(obj)]
+
     children: list[JsonObject] = []
     files: dict[tuple[str, str, str], bytes] = {}
     skipped = [_orphan(obj) for obj in backends if _parent(obj) not in keystones]
+
     for key, obj in sorted(keystones.items()):
         keystone = KEYSTONE.parse(identified(obj)).resolved()
         inputs = _inputs(keystone, [item for item in backends if _parent(item) == key], references, fetched)
@@ -89,10 +93,12 @@ def render(
         skipped += [Skipped(KEYSTONE.kind, key, why) for why in faults]
         if not faults:
             children += map(_without_pair, _children(inputs, found))
+
         for bundle in (found.config, found.domain_files, found.federation_files):
             if isinstance(bundle, Bundle):
                 data = placeholders.without_pair(bundle.data)
                 files |= {(key.namespace, bundle.base, name): content for name, content in data.items()}
+
     return Rendered(tuple(children), files, tuple(skipped)) + external
 
 
@@ -112,6 +118,7 @@ def _render_external(objects: Sequence[JsonObject], others: Iterable[JsonObject]
     references = References(others)
     known = set()
     result = Rendered((), {}, ())
+
     for keystone, backends in external_keystones(objects, references, fetched):
         known.add(keystone.key)
         namespace, name = keystone.key
@@ -119,16 +126,19 @@ def _render_external(objects: Sequence[JsonObject], others: Iterable[JsonObject]
         files = {DOMAINS_SUFFIX: domains.files}
         excluded = domains.excluded
         children = [secret(keystone, DOMAINS_SUFFIX, domains.files)] if keystone.spec.domain_config == "Files" else []
+
         if any(item.backend.spec.type != "LDAP" for item in backends):
             passphrase = passphrase_of(keystone, references.secret(namespace, name + PASSPHRASE_SECRET))
             web = web_server.render(keystone, backends, passphrase or placeholders.PASSPHRASE)
             files[FEDERATION_SUFFIX], excluded = web.data, (*excluded, *web.excluded)
             children.append(federation_secret(keystone, web))
+
         result += Rendered(
             tuple(children),
             {(namespace, name + suffix, key): data[key] for suffix, data in files.items() for key in data},
             tuple(Skipped(BACKEND.kind, Key(namespace, item.name), item.why) for item in excluded),
         )
+
     orphans = (obj for obj in objects if obj["kind"] == BACKEND.kind and is_external(obj) and _parent(obj) not in known)
     return result + Rendered((), {}, tuple(map(_orphan, orphans)))
 
@@ -149,12 +159,14 @@ def _faults(found: DesiredState) -> Iterator[str]:
 def _children(inputs: Inputs, found: DesiredState) -> Iterator[JsonObject]:
     keystone = inputs.keystone
     sidecar = found.sidecar
+
     for ensured in (*base_children(keystone, found), *workload(keystone, found)):
         yield ensured.manifest
     for projected in bundles(keystone, found):
         yield projected.manifest
     if found.federation.sp is not None:
         yield manifests.sp_metadata(keystone, found.federation.sp)
+
     vertical = vertical_feature(keystone.instance, {keystone.metadata.name: keystone.spec.deployment})
     for feature in (
         *common_features(keystone.instance, keystone.spec).values(),
@@ -162,6 +174,7 @@ def _children(inputs: Inputs, found: DesiredState) -> Iterator[JsonObject]:
         key_backup_feature(keystone, {}),
     ):
         yield from (need.manifest for need in feature.needs if need.manifest)
+
     yield manifests.db_sync(keystone, found.mounts.config)
     serving = Serving((pods.PORT,), sidecar.forwards_saml) if sidecar else Serving()
     for manifest in (

@@ -142,11 +142,13 @@ class Transport:
                     fix = "Is the server running, and is it the one that the kubeconfig names?"
                     raise ConnectionFailed(self.connection.server, _reason(error), fix) from error
                 await asyncio.sleep(self.limits.backoff.delay(failures - 1, random.random()))  # noqa: S311
+
             fence.check()
 
     async def _attempt(self, request: Request, fence: Fence) -> str:
         credential = await self.connection.credentials.current()
         timeout = exact_timeout(max(0.001, min(self.limits.timeout, fence.left())), self.limits.connect)
+
         status = 0
         try:
             async with self._send(request, credential, timeout, encoding="gzip") as raw:
@@ -154,13 +156,16 @@ class Transport:
             status = response.status
         finally:
             self._observe(request.method, status)
+
         for observe in self.warning_observers:
             for quoted in _WARNING.findall(", ".join(raw.headers.getall("Warning", ()))):
                 observe(re.sub(r"\\(.)", r"\1", quoted))
+
         if status < 300:
             return response.text
         if status < 400:
             raise ConnectionFailed(self.connection.server, "it redirects the request, which an API server never does")
+
         error = error_of(status, _decoded(response.text))
         seconds = _retry_delay(response, error)
         raise error if seconds is None else _RetryAfter(error, seconds)

@@ -107,15 +107,18 @@ def next_step(
     """Return what remains to be done for a Job, or None once it has completed."""
     meta = desired["metadata"]
     name = meta["name"]
+
     if live is None:
         return Create(JOB, desired)
     if not controlled_by(live, meta["ownerReferences"][0]["uid"]):
         return Stalled(reasons.failed, f'Job "{name}" exists and is not owned by this resource; delete or rename it')
+
     state = job_state(live)
     if state == "ending":
         return Waiting(reasons.running, f'Job "{name}" from the previous run is terminating', after=reasons.poll)
     if input_hash(live) != input_hash(desired):
         return Remove(JOB, live, "Foreground")
+
     if state == "running":
         if pod_failure and _is_idle_and_outdated(live, desired):
             return Remove(JOB, live, "Foreground")
@@ -123,6 +126,7 @@ def next_step(
         return Waiting(reasons.running, f'Job "{name}" {progress}', after=min(reasons.poll, MAX_POLL))
     if state == "complete":
         return None
+
     since = failed_since(live)
     delay = RETRY_SECONDS - (now - since).total_seconds() if since is not None else 0.0
     if delay <= 0:

@@ -116,9 +116,11 @@ def check_vertical_autoscaling(
     """Check the bounds. `horizontal` is the autoscaler of the same Deployment."""
     if (scaling := settings.vertical_autoscaling) is None:
         return
+
     path = f"{path}.verticalAutoscaling"
     if horizontal is not None:
         yield forbidden(path, "changes the requests against which spec.autoscaling measures; remove one of the two")
+
     lowest: dict[str, Decimal] = {}
     for bound, values in (("minAllowed", scaling.min_allowed), ("maxAllowed", scaling.max_allowed)):
         for name, value in sorted((values or {}).items()):
@@ -139,8 +141,10 @@ def check_placement(path: str, settings: Deployment | Jobs) -> Iterator[FieldErr
             yield invalid(f"{path}.nodeSelector", key, why)
         for why in label_value(value):
             yield invalid(f"{path}.nodeSelector[{key}]", value, why)
+
     for i, item in enumerate(settings.tolerations or ()):
         yield from _check_toleration(f"{path}.tolerations[{i}]", item)
+
     for kind, rules in (settings.affinity.to_wire() if settings.affinity else {}).items():
         for name, terms in rules.items():
             where = f"{path}.affinity.{kind}"

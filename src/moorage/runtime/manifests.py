@@ -79,6 +79,7 @@ def _read_path(path: str, notes: list[Note]) -> Iterator[Manifest]:
     files = _files(where) if in_folder else [where]
     if not files:
         raise InputError(path, "the folder contains no *.yaml, *.yml or *.json", "Name a file or another folder")
+
     fragments = gitops.kustomize_fragments(files)
     for file in files:
         name = str(file)
@@ -86,9 +87,11 @@ def _read_path(path: str, notes: list[Note]) -> Iterator[Manifest]:
         why = gitops.tool_file(file, text, fragments)
         if not why and in_folder and not _RESOURCE_KEY.search(text):
             why = gitops.NO_RESOURCE
+
         documents = [] if why else _documents(text, name)
         if not why and (in_folder or gitops.is_values(file)) and not any(map(gitops.resembles_resource, documents)):
             why = gitops.NO_RESOURCE
+
         if why:
             notes.append(Note(name, f"skipped: {why}"))
         else:

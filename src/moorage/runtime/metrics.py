@@ -37,10 +37,12 @@ class Metrics:
         self.registry = CollectorRegistry(auto_describe=True)
         self._queues: dict[str, Queue] = {}
         factory = _Factory(self.registry)
+
         self.info = factory.gauge(
             "moorage_operator_info", "Always 1. Distinguishes Moorage from other Kubernetes controllers.", "version"
         )
         self.info.labels(__version__).set(1)
+
         self.reconciles = factory.counter(
             "controller_runtime_reconcile", "Reconciles by controller and result.", "controller", "result"
         )
@@ -52,6 +54,7 @@ class Metrics:
         self.workers = factory.gauge(
             "controller_runtime_max_concurrent_reconciles", "Maximum concurrent reconciles.", "controller"
         )
+
         self.depth = factory.series("gauge", "workqueue_depth", "Current queue depth.", "name")
         self.adds = factory.series("counter", "workqueue_adds", "Keys that were added.", "name")
         self.retries = factory.counter("workqueue_retries", "Keys requeued with backoff.", "name")
@@ -61,6 +64,7 @@ class Metrics:
         self.worked = factory.histogram(
             "workqueue_work_duration_seconds", "How long a worker holds a key.", _QUEUE_BUCKETS, "name"
         )
+
         self.requests = factory.series(
             "counter", "rest_client_requests", "Requests to the API server per code.", "code", "method", "host"
         )

@@ -138,13 +138,16 @@ def lint(
     moment = datetime.now(UTC)
     by_type = {(a.kind.group, a.kind.kind): a for a in admissions}
     cluster = _Cluster()
+
     for obj in old:
         if admission := by_type.get(_type_of(obj)):
             cluster.store(admission, _complete(admission, _with_defaults(obj), None))
+
     findings: list[Finding] = []
     others: list[JsonObject] = []
     admitted: list[JsonObject] = []
     count = 0
+
     for file, document, obj in placed:
         group, kind = _type_of(obj)
         report = _reporter(findings, file, document, obj)
@@ -160,11 +163,13 @@ def lint(
                 count += 1
                 report("error", "kind", "UnknownKind", _unknown_kind(obj, admissions))
             continue
+
         count += 1
         whole = _admit(admission, obj, cluster, moment, report)
         if whole is not None:
             cluster.store(admission, whole)
             admitted.append(whole)
+
     return LintResult(count, tuple(findings), tuple(admitted), tuple(others))
 
 
@@ -189,6 +194,7 @@ def _admit(
         known = kind.resource.api_version
         report("error", "apiVersion", "UnsupportedVersion", f"{obj['apiVersion']} is not served. Use {known}")
         return None
+
     desired = _with_defaults(obj)
     key = _key(desired)
     errors = _name_errors(key)
@@ -196,6 +202,7 @@ def _admit(
     for path in unknown:
         hint = admission.why_unsupported(path) or _nearest(path, kind.schema())
         report("error", path, "UnknownField", f'unknown field "{path}"' + (hint and f"; {hint}"))
+
     stored = cluster.stored.get((kind.kind, key))
     whole = _complete(admission, desired, stored)
     # The API server ignores the status of a manifest, and an update keeps the stored one.
@@ -204,6 +211,7 @@ def _admit(
         whole["metadata"] = {**stored["metadata"], **whole["metadata"]}
         if "status" in stored:
             whole["status"] = stored["status"]
+
     structure = kind.structural.validate(whole, stored)
     errors += structure.errors
     warnings = list(structure.warnings)
@@ -211,6 +219,7 @@ def _admit(
         rules = kind.structural.validate_rules(whole, stored)
         errors += rules.errors
         warnings += rules.warnings
+
     if not errors:
         operation: Literal["CREATE", "UPDATE"] = "CREATE" if stored is None else "UPDATE"
         siblings = cluster.siblings(admission, whole, stored)
@@ -218,10 +227,12 @@ def _admit(
         verdict = admission.judge(Review(operation, whole, stored, siblings, now, parent))
         errors += verdict.errors
         warnings += verdict.warnings
+
     for error in errors:
         report("error", error.path, str(error.cause()["reason"]), error.message)
     for warning in warnings:
         report("warning", path_of(warning), "Warning", warning)
+
     return None if errors or unknown else whole
 
 

@@ -225,9 +225,11 @@ class Operator:
         await first_of(stop.wait(), self._synced())
         if stop.is_set():  # with unsynced caches, a reconcile would take existing objects for missing
             return
+
         if self._election is None:
             await self._work(stop.wait())
             return
+
         gauge = self.metrics.leading.labels(self._election.key.name)
         gauge.set(0)
         try:

@@ -145,19 +145,23 @@ def _crash(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
     code = ended.get("exitCode")
     if _waiting_error(container) or not (code or backs_off):
         return ""
+
     # The kubelet shows the back-off only between runs, so a repeated failure counts too.
     looping = backs_off or container.get("restartCount", 0) > 1
     name = container.get("name")
     subject = f'container "{name}"{f" is in {_CRASH_LOOP} and" if looping else ""}'
+
     if ended.get("reason") == "OOMKilled":
         limit = ((_declared(pod, container).get("resources") or {}).get("limits") or {}).get("memory")
         cause = f"at its memory limit of {limit}; raise the limit" if limit else "because its node ran out of memory"
         return f"{subject} was OOMKilled {cause}"
+
     how = f"exited with code {code or 0}"
     if code == _SIGKILL:
         how = f"was killed (exit code {code}), possibly after a failed probe"
     if line := clean(relevant_line(str(ended.get("message") or ""))):
         return f"{subject} {how}: {line}"
+
     meta = pod["metadata"]
     previous = " --previous" if container.get("restartCount") else ""
     return f"{subject} {how}; see `kubectl logs -n {meta.get('namespace')} {meta['name']} -c {name}{previous}`"

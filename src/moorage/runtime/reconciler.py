@@ -101,6 +101,7 @@ class Reconciler:
         obj = self.ctx.cache.get(self.spec.kind.resource, key)
         if obj is None:
             return await self._gone(key)
+
         try:
             held = await self._with_finalizer(obj, self.spec.finalizer)
         except ApiError:
@@ -112,13 +113,16 @@ class Reconciler:
             return Failed(UNPARSEABLE, "the API server refused to add the finalizer")
         if held is None:
             return await self._gone(key)
+
         try:
             placement = self.spec.placement
             if placement is not None and (cluster := placement.cluster(held, self.ctx.cache)):
                 return await self._reconcile_on_target(key, held, placement, cluster)
             self._leave_target(key)
+
             if refused := await self._protect(self.ctx, held):
                 return refused
+
             if self._only_inherited_finalizers_remain(held):
                 await self._safeguard(self.ctx, held)
                 await self._without_finalizer(held)
@@ -201,26 +205,32 @@ class Reconciler:
         assert self.clusters is not None, "a controller with a placement needs the operator's clusters"
         rt = self.spec.kind.resource
         ours = self.spec.finalizer
+
         if is_terminating(obj) and not {ours, REMOTE_CHILDREN} & set(_finalizers(obj)):
             self._leave_target(key)
             await self._without_finalizer(obj)  # a previous operator's
             return Done()
+
         ctx = self.clusters.resolve(rt, key, cluster)
         if isinstance(ctx, Unavailable):
             return await self._without_target(obj, placement, cluster, ctx.problem)
         self._unavailable_since.pop(key, None)
+
         if refused := await self._protect(ctx, obj):
             return refused
         if placement.parent is not None:
             return await self._reconcile(ctx, key, obj)
+
         if not is_terminating(obj):
             held = await self._with_finalizer(obj, REMOTE_CHILDREN)
             return await self._gone(key) if held is None else await self._reconcile(ctx, key, held)
+
         if ours in _finalizers(obj):
             outcome = await self._reconcile(ctx, key, obj)
             if ours in _finalizers(self.ctx.cache.get(rt, key) or obj):
                 return outcome
             return Done(after=0.0)  # removing a finalizer enqueues nothing
+
         await self._safeguard(ctx, obj)
         self.clusters.refuse_children(rt, ref_of(obj))
         return await self._sweep(ctx, obj, placement)
@@ -306,10 +316,12 @@ class Reconciler:
         """Patch the finalizers, retrying a few conflicts. Returns None if the object no longer exists."""
         rt = self.spec.kind.resource
         uid = obj["metadata"].get("uid")
+
         for _ in range(4):
             desired = edit(_finalizers(obj))
             if desired == _finalizers(obj):
                 return obj
+
             key = key_of(obj)
             try:
                 return await self.ctx.patch_finalizers(rt, key, desired, obj["metadata"].get("resourceVersion"))
@@ -318,12 +330,14 @@ class Reconciler:
                 return None
             except (Conflict, Invalid) as error:
                 refused = error
+
             fresh = await self.ctx.refresh(rt, key)
             if fresh is None or fresh["metadata"].get("uid") != uid:
                 return None
             if is_terminating(fresh) and not is_terminating(obj):
                 return fresh
             obj = fresh
+
         raise refused
 
     async def _write_status(self, obj: JsonObject, report: Report) -> tuple[JsonObject, JsonObject]:
@@ -337,13 +351,16 @@ class Reconciler:
         generation = obj["metadata"].get("generation", 0)
         now = format_timestamp(self.ctx.now())
         key = key_of(obj)
+
         live: JsonObject | None = self.ctx.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:
                 return {}, {}
+
             patch = merge_patch(live.get("status") or {}, desired_status(live, report, generation, now))
             if not patch:
                 return {}, {}
+
             body = {"metadata": {"resourceVersion": live["metadata"].get("resourceVersion")}, "status": patch}
             try:
                 stored = await self.ctx.patch(rt, key, body, subresource="status")
@@ -352,6 +369,7 @@ class Reconciler:
                 live = await self.ctx.refresh(rt, key)
             else:
                 return patch, stored.get("status") or {}
+
         raise refused
 
     def _outdated(self, patch: JsonObject, stored: JsonObject) -> tuple[Event, ...]:

@@ -123,6 +123,7 @@ class Reflector:
             except Exception:  # noqa: BLE001  an unexpected response must not stop the reflector
                 _log.exception("bug in a reflector", resource=self.resource.group_resource)
                 failures += 1
+
             await asyncio.sleep(self.backoff.delay(failures, random.random()))  # noqa: S311
 
     async def _is_absent(self) -> bool:

@@ -33,6 +33,7 @@ def checks_of(node: Node) -> tuple[Check, ...]:
 def _build_checks(node: Node) -> list[Check]:
     bounds = node.bounds
     result: list[Check] = []
+
     if {"minLength", "maxLength", "pattern"} & bounds.keys():
         result.append(_text_check(bounds))
     if node.format in INTEGER_RANGES and node.type != "number":
@@ -43,6 +44,7 @@ def _build_checks(node: Node) -> list[Check]:
         result.append(_float_check)
     elif node.format in FORMATS:
         result.append(_format_check(node.format, FORMATS[node.format]))
+
     if {"minimum", "maximum", "multipleOf"} & bounds.keys():
         result.append(_number_check(bounds))
     if {"minItems", "maxItems", "uniqueItems"} & bounds.keys():
@@ -51,6 +53,7 @@ def _build_checks(node: Node) -> list[Check]:
         result.append(_properties_check(bounds))
     if "enum" in bounds:
         result.append(_enum_check(bounds["enum"]))
+
     return result
 
 

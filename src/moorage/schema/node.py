@@ -142,20 +142,24 @@ class Compiler:
     def _fill(self, node: Node, schema: JsonObject) -> Node:
         _read_type(node, schema)
         node.properties = {name: self._child(item) for name, item in (schema.get("properties") or {}).items()}
+
         extra = schema.get("additionalProperties")
         if isinstance(extra, dict):
             node.additional = self._child(extra)
         items = schema.get("items")
         if isinstance(items, dict):
             node.items = self._child(items)
+
         _read_extensions(node, schema)
         node.opaque = node.preserve or extra is True
         node.required = tuple(schema.get("required") or ())
         node.default = schema.get("default", MISSING)
+
         node.bounds = {name: schema[name] for name in _VALUE_BOUNDS if schema.get(name) is not None}
         for name in ("exclusiveMinimum", "exclusiveMaximum"):
             if schema.get(name):
                 node.bounds[name] = True
+
         self._read_junctors(node, schema)
         node.plain = _is_plain(node)
         return node
@@ -239,6 +243,7 @@ def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
     nodes = {id(root): root}
     above = dict[int, list[Node]]()
     todo = [root]
+
     while todo:
         node = todo.pop()
         for child in () if what in node.cache else node.children():
@@ -246,6 +251,7 @@ def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
             if id(child) not in nodes:
                 nodes[id(child)] = child
                 todo.append(child)
+
     found = set[int]()
     passing = [node for node in nodes.values() if node.cache.get(what, False) or test(node)]
     while passing:
@@ -253,6 +259,7 @@ def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
         if id(node) not in found:
             found.add(id(node))
             passing += above.get(id(node), ())
+
     for node in nodes.values():
         node.cache[what] = id(node) in found
 

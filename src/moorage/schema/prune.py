@@ -82,6 +82,7 @@ def _visit_object(node: Node, value: dict[str, Any], path: Path, traversal: _Tra
     additional = node.additional
     opaque = node.opaque
     gone: list[str] = []
+
     for key, item in value.items():
         child = properties.get(key, additional)
         if resource and key == "metadata" and leaves_metadata_open(child):
@@ -92,6 +93,7 @@ def _visit_object(node: Node, value: dict[str, Any], path: Path, traversal: _Tra
         elif not opaque and not (resource and key in _TYPE_META):
             gone.append(key)
             traversal.found.append(path_text((path, key)))
+
     if traversal.drop:
         for key in gone:
             del value[key]

@@ -104,9 +104,11 @@ class _Copy:
             self.writer.add(_entry(str(place), os.fstat(directory_fd), tarfile.DIRTYPE))
             if self.stop and len(place.parts) == VOLUME_DEPTH and _CACHE in folders:
                 folders.remove(_CACHE)
+
             for name in sorted([*folders, *files]):
                 if self.stop and name.endswith(_JOURNALS) and name.rpartition("-")[0] in files:
                     continue  # its content is in the database's snapshot
+
                 found = os.stat(name, dir_fd=directory_fd, follow_symlinks=False)
                 if stat.S_ISLNK(found.st_mode):
                     link = _entry(str(place / name), found, tarfile.SYMTYPE)

@@ -94,6 +94,7 @@ def _keystone(identity: Identity, current: Deployment) -> Output:
     secrets = []
     volumes = []
     mounts = []
+
     if files := identity_parts.domain_files(identity):
         settings |= identity_parts.DOMAIN_DRIVERS
         secrets.append(secret(_DOMAINS, files))
@@ -106,6 +107,7 @@ def _keystone(identity: Identity, current: Deployment) -> Output:
             "domain_configurations_from_database": "true",
         }
         conf["ks_domains"] = {domain.name: domain.settings for domain in identity.domains}
+
     if identity.federation:
         settings |= {section: dict(options) for section, options in identity.federation.settings.items()}
         web_secret, web_volume, web_mount = federation_objects(_FEDERATION, identity.federation)
@@ -113,11 +115,13 @@ def _keystone(identity: Identity, current: Deployment) -> Output:
         secrets += [web_secret, secret(_INCLUDE, {"include": f"{identity_parts.INCLUDE}\n".encode()})]
         volumes += [web_volume, volume(_INCLUDE)]
         mounts += [web_mount, mount(_INCLUDE, _INCLUDE_FILE) | {"subPath": "include"}]
+
     if secrets:
         settings |= _restart_trigger(secrets)
         pod = {"mounts": {"keystone_api": {"keystone_api": {"volumes": volumes, "volumeMounts": mounts}}}}
         yield from _mounts_in_use(current, mounts)
         yield from _mounted_files("keystone", secrets, pod)
+
     yield _values_file("keystone", conf)
 
 

@@ -35,15 +35,18 @@ def layout(cloud: Cloud) -> Output:
 def _keystone(identity: Identity) -> Output:
     domains = identity_parts.domain_files(identity)
     federation = identity.federation
+
     for name, content in domains.items():
         yield _file(f"{identity_parts.DOMAINS_DIR}/{name}", content, "Keystone", "Keystone's", secret=True)
     yield from identity_parts.domain_requests(identity)
     for file in identity_parts.web_files(federation).values() if federation else ():
         reader = "Apache's" if file.private else "Apache's and Keystone's"
         yield _file(f"{HOST_DIRECTORY}/{file.path}", file.content, "Keystone", reader, secret=file.private)
+
     settings = {**(identity_parts.DOMAIN_DRIVERS if domains else {}), **(federation.settings if federation else {})}
     if settings:
         yield _settings(_KEYSTONE_SETTINGS, render_ini(settings), "Keystone")
+
     yield from identity_parts.create_domains(identity)
     yield from identity_parts.identity_steps(identity)
     if federation:

@@ -32,6 +32,7 @@ _MERGE: Final = "Merge into the OpenStackControlPlane by hand. As a patch, it wo
 def layout(cloud: Cloud) -> Output:
     secrets: list[JsonObject] = []
     spec: JsonObject = {}
+
     if cloud.identity:
         if template := _keystone_template(cloud.identity, secrets):
             spec["keystone"] = {"template": template}
@@ -39,16 +40,20 @@ def layout(cloud: Cloud) -> Output:
         yield from identity_parts.domain_requests(cloud.identity)
         yield from identity_parts.create_domains(cloud.identity)
         yield from identity_parts.identity_steps(cloud.identity)
+
     if cloud.logins:
         spec["horizon"] = {"template": {"customServiceConfig": horizon_parts.settings(cloud.logins)}}
         yield from horizon_parts.steps(cloud.logins)
+
     if cloud.volumes:
         yield from _refusals(cloud.volumes)
         spec["cinder"] = {"template": _cinder_template(cloud.volumes, secrets)}
+
     if secrets:
         yield File("secrets.yaml", to_yaml(_APPLY, *secrets), _APPLY, secret=True)
     if spec:
         yield File("add-to-control-plane.yaml", to_yaml(_MERGE, {"spec": spec}), _MERGE)
+
     yield from _shared_mounts({obj["metadata"]["name"] for obj in secrets}, cloud.current)
     yield from volume_parts.volume_steps(cloud.volumes)
 
@@ -59,11 +64,13 @@ def _keystone_template(identity: Identity, secrets: list[JsonObject]) -> JsonObj
     template: JsonObject = {}
     volumes = []
     mounts = []
+
     if files := identity_parts.domain_files(identity):
         settings |= identity_parts.DOMAIN_DRIVERS
         secrets.append(secret(_DOMAINS, files))
         volumes.append(volume(_DOMAINS))
         mounts.append(mount(_DOMAINS, identity_parts.DOMAINS_DIR))
+
     if identity.federation:
         settings |= identity.federation.settings
         web_secret, web_volume, web_mount = federation_objects(_FEDERATION, identity.federation)
@@ -72,6 +79,7 @@ def _keystone_template(identity: Identity, secrets: list[JsonObject]) -> JsonObj
         volumes.append(web_volume)
         mounts.append(web_mount)
         template["httpdCustomization"] = {"customConfigSecret": _INCLUDE}
+
     if not settings:
         return {}
     extra = {"propagation": ["Keystone"], "volumes": volumes, "mounts": mounts}

@@ -42,14 +42,17 @@ async def _perform(ctx: ReconcileContext, state: BackendState, action: Action) -
     if isinstance(action, ForgetRemoval):
         await _annotate_cinder(ctx, state, None)
         return state
+
     if isinstance(action, RecordRemoval):
         await _annotate_cinder(ctx, state, action.job["metadata"]["uid"])
         _count_removal(state, action)
         return replace(state, events=(*state.events, *action.events))
+
     child = await children.perform(ctx, action)
     if action.resource == DEPLOYMENT:
         changed = (child or {}).get("spec") != (state.deployment or {}).get("spec")
         return replace(state, deployment=child, pods=PodReport() if changed else state.pods)
+
     if action.resource != JOB:
         return state
     target = action.live if isinstance(action, children.Remove) else action.manifest

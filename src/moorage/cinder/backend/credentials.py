@@ -24,14 +24,17 @@ async def resolve_key(ctx: ReconcileContext, backend: CinderBackend) -> tuple[Co
         return true(CREDENTIALS_READY, "CredentialsNotRequired", "an NFS export needs no credentials"), None
     if backend.spec.rbd is None:
         return _waiting("spec.rbd is not set; no RBD key to resolve"), None
+
     name = Key(backend.metadata.namespace, backend.spec.rbd.key_secret_ref.name)
     secret = ctx.cache.get(SECRET, name)
     key = ceph.read_key(secret, name.name)
     if isinstance(key, SecretText):
         message = f'RBD key Secret "{name.name}" carries the {ceph.USER_KEY} data key'
         return true(CREDENTIALS_READY, "CredentialsAvailable", message), key
+
     if not key.missing:
         return _waiting(str(key)), None
+
     external = await _external_secret(ctx, name)
     if external is not None and (secret is None or not is_ready(external)):
         return _waiting(f"waiting for the RBD key Secret to carry the {ceph.USER_KEY} data key"), None

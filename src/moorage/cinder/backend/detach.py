@@ -73,6 +73,7 @@ def _remove_service(state: BackendState, cinder: Cinder) -> Plan | Waiting | Non
             message = f'Cinder "{cinder.metadata.name}" is not deployed, so its registry cannot be reached; fix it, '
             return Waiting("Detaching", message + _ESCAPE, after=_POLL)
         return Plan("ServiceRemove", (Create(JOB, removal_job(cinder, state.backend, state.baseline)),))
+
     name = job["metadata"]["name"]
     progress = job_state(job)
     labels = job["metadata"].get("labels") or {}
@@ -80,9 +81,11 @@ def _remove_service(state: BackendState, cinder: Cinder) -> Plan | Waiting | Non
         return Waiting("ServiceRemoveJobFailed", f'Job "{name}" exists and is not ours; delete it', after=_POLL)
     if progress != "ending" and labels.get(names.BACKEND_UID) != state.backend.metadata.uid:
         return Plan("ServiceRemove", (Remove(JOB, job, "Foreground"),))  # of an earlier backend with this name
+
     cause = f": {state.pods.failure}" if state.pods.failure else ""
     if progress in ("running", "ending"):
         return Waiting("ServiceRemoveInProgress", f'Job "{name}" is removing the service{cause}', after=_POLL)
+
     failure = f'Job "{name}" failed{cause}. Delete the Job to retry, {_ESCAPE}' if progress == "failed" else ""
     if cinder.metadata.annotations.get(names.removal_annotation(state.name)) != job["metadata"]["uid"]:
         events = tuple(_removal_events(state, cinder, failure))

@@ -50,17 +50,21 @@ def volume_deployment(
     instance = pods.instance_of(cinder, baseline)
     settings = pods.with_defaults(cinder.spec.volume.deployment, copies_data=True)
     files = (f"{BACKEND_DIR}/backend.conf", f"{OVERLAY_DIR}/volume.conf")
+
     container = pods.rpc_container(instance, baseline, settings, "cinder-volume", files)
     container["env"].append(ceph.CONNECT_TIMEOUT)
     if cinder.spec.volume.migrates_to_rbd and backend.spec.type == "RBD":
         # The source of a move opens the path that the destination reports, so each backend needs its own.
         path = f"{ceph.CONFIG_DIR}/{ceph.backend_config_name(backend.metadata.name)}"
         container["env"].append({"name": f"OS_{backend.metadata.name.upper()}__RBD_CEPH_CONF", "value": path})
+
     stale = cinder.spec.volume.heartbeat_stale_seconds
     container |= service_probes(stale)
+
     volumes = [*_file_volumes(backend, secret), *_ceph_volumes(cinder, backend, secret)]
     template = pods.service_template(instance, baseline, settings, names.VOLUME, container, volumes)
     pods.mount_sudo(template)
+
     host = names.host(instance.name, backend.metadata.name)
     keyring = [item for item in volumes if item.name == "ceph"]
     monitor = monitor_container(instance, baseline, host, _storage(backend), stale, keyring)
@@ -68,9 +72,11 @@ def volume_deployment(
         monitor["resources"] = resources.to_wire()
     _add_exports(template, monitor, cinder, backend.spec.nfs if backend.spec.type == "NFS" else None, host_mounts)
     template["spec"]["initContainers"].append(monitor)
+
     selector = labels(cinder, backend, names.VOLUME)
     template["metadata"]["labels"] |= selector
     add_exclusion(template["spec"], selector)  # a starting service fails the operations in progress on its host
+
     manifest = pods.deployment(instance, baseline, template, names.VOLUME)
     manifest["spec"]["selector"] = {"matchLabels": selector}
     manifest["metadata"]["labels"] |= selector

@@ -65,6 +65,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
     namespace = cinder.metadata.namespace
     name = cinder.metadata.name
     children = f"{cinder.metadata.uid}/{names.bounded(state.name)}"
+
     state = replace(
         state,
         cinder=cinder,
@@ -73,10 +74,12 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         key_job=ctx.cache.get(JOB, Key(namespace, key_check.job_name(names.volume_deployment(name, state.name)))),
         secrets=ctx.cache.list(SECRET, index=indices.BACKEND_CHILDREN, value=children),
     )
+
     baseline = _baseline(ctx, cinder, state.active_deployment)
     if state.deleting:
         pods = PodReport() if state.owns(state.deployment) else await _remaining_pods(ctx, state, cinder)
         return replace(state, baseline=baseline, pods=pods)
+
     credentials, key = await resolve_key(ctx, backend)
     deployment = state.active_deployment
     mounted = state.mounted_files

@@ -44,11 +44,13 @@ def render_files(
     name = backend.metadata.name
     extra = _extra_options(backend)
     running = _running_options(name, mounted or {})
+
     if mounted is None and (why := option_fault(backend, {})):
         return Unrenderable(why)
     for option in unreadable(BACKEND_TYPES, driver_section(spec.type), extra, running):
         del extra[option]
         extra |= {option: running[option]} if option in running else {}
+
     try:
         if spec.type == "NFS" and spec.nfs is not None:
             options = _nfs_options(name, spec.nfs)
@@ -62,8 +64,10 @@ def render_files(
         files["volume.conf"] = render_ini({"DEFAULT": {"enabled_backends": name}})
     except UnsafeValue as error:
         return Unrenderable(str(error))
+
     if spec.nfs is not None and spec.type == "NFS" and {" ", "\\"} & set(spec.nfs.share):
         return Unrenderable("spec.nfs.path contains a space or a backslash, so the driver would use another export")
+
     base = names.projection_base(spec.cinder_ref.name, name)
     return Bundle(base, {file: text.encode() for file, text in files.items()})
 

@@ -143,16 +143,19 @@ def _check_workloads(cinder: Cinder) -> Iterator[Finding]:
     yield from validation.memory_warnings("spec.api", PROFILE, spec.api.uwsgi, with_defaults(spec.api.deployment))
     yield from validation.check_resources("spec.volume", spec.volume.sidecar_resources, "sidecarResources")
     yield from validation.check_jobs(spec.jobs)
+
     for component, settings in spec.deployments.items():
         path = f"spec.{component}.deployment"
         if settings is None:
             continue
+
         yield from validation.check_resources(path, settings.resources)
         yield from validation.check_placement(path, settings)
         yield from validation.check_vertical_autoscaling(
             path, settings, spec.autoscaling if component == "api" else None
         )
         yield from validation.check_spread(path, settings, PROFILE.selector(cinder.metadata.name, component))
+
         if component in _SINGLE_PROCESS:
             yield from _check_single_process(path, settings)
         else:

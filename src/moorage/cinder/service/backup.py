@@ -67,10 +67,12 @@ def backup_files(
             f"spec.extraOptions[{key}]: Cinder cannot read this value; write {why}" for key, why in faults.items()
         )
         return Stalled("ConfigError", "; ".join(listed))
+
     try:
         files = {CONFIG_FILE: render_ini({"DEFAULT": {**_REPORT_SOON, **target.extra, **target.options}})}
     except UnsafeValue as error:
         return Stalled("ConfigError", str(error))
+
     own = {}
     if pool := target.pool:
         key = ceph.read_key(secrets.get(pool.key_secret_ref.name), pool.key_secret_ref.name)
@@ -78,10 +80,12 @@ def backup_files(
             return SecretFault(f"{target.path}.keySecretRef: {key}", missing=key.missing)
         files[CEPH_PREFIX + ceph.config_name(pool)] = ceph.config_file(pool)
         own[ceph.keyring_name(pool.cluster_name, pool.user)] = keyring or ceph.keyring_file(pool.user, key)
+
     access = storage_access(backends, mounted, own)
     files |= {CEPH_PREFIX + name: text for name, text in access.keyrings.items()}
     if access.exports:
         files[exports.LIST_KEY] = access.export_list
+
     bundle = Bundle(f"{cinder.metadata.name}-{BACKUP}", {name: text.encode() for name, text in files.items()})
     return BackupFiles(bundle, access.conflict_messages("cannot be backed up"), target, tuple(access.exports))
 
@@ -98,16 +102,20 @@ def backup_deployment(
     secret = files.bundle.name
     target = files.target
     stale = cinder.spec.volume.heartbeat_stale_seconds
+
     ceph_files = {key.removeprefix(CEPH_PREFIX): key for key in files.bundle.data if key.startswith(CEPH_PREFIX)}
     keyrings = [secret_volume("ceph", ceph.CONFIG_DIR, secret, ceph_files)] if ceph_files else []
     volumes = (secret_volume(BACKUP, _CONFIG_DIR, secret, {CONFIG_FILE: CONFIG_FILE}), *keyrings)
+
     container = pods.rpc_container(instance, baseline, settings, "cinder-backup", [f"{_CONFIG_DIR}/{CONFIG_FILE}"])
     container["command"][:1] = pods.script("run_backup.py")
     container["env"].append(ceph.CONNECT_TIMEOUT)
     container |= service_probes(stale)
     container["readinessProbe"]["successThreshold"] = 4  # long enough for the second report to the scheduler
+
     template = pods.service_template(instance, baseline, settings, BACKUP, container, volumes)
     pods.mount_sudo(template)
+
     nfs = target.nfs
     storage = Export(nfs.share, exports.mount_point(nfs.share)) if nfs else target.pool
     assert storage is not None
@@ -123,12 +131,14 @@ def backup_deployment(
     )
     if (resources := cinder.spec.volume.sidecar_resources) is not None:
         monitor["resources"] = resources.to_wire()
+
     shares = {*files.shares, *([nfs.share] if nfs else [])}
     if host_mounts is not None:
         exports.add_host_mounts(template, monitor, {share: host_mounts[share] for share in shares & set(host_mounts)})
     elif shares:
         exports.add_mount_sidecar(template, monitor, nfs, secret if files.shares else None)
     template["spec"]["initContainers"].append(monitor)
+
     add_exclusion(template["spec"], instance.selector(BACKUP))  # a starting service fails its host's running backups
     return pods.deployment(instance, baseline, template, BACKUP)
 

@@ -48,17 +48,20 @@ def config_files(
     if why := unreadable_message(option_types(cinder), spec.extra_config or {}, read_ini(running)):
         raise oslo.ConfigFault(f"spec.extraConfig: {why}")
     rules = oslo.policy_rules(spec.policy_overrides, policy)
+
     sections = _owned_sections(cinder)
     for section, options in _defaults(spec, queue_type).items():
         sections[section] = {**options, **sections.get(section, {})}
     for section, options in (spec.extra_config or {}).items():
         sections[section] = {**sections.get(section, {}), **allowed(options)}
+
     try:
         found = {"cinder.conf": render_ini(sections)}
         if oslo.needs_logging_file(spec.logging):
             found[oslo.LOGGING_FILE] = render_ini(oslo.logging_sections(spec.logging))
     except UnsafeValue as error:
         raise oslo.ConfigFault(str(error)) from None
+
     if spec.policy_overrides is not None:
         found[oslo.POLICY_FILE] = oslo.policy_file(rules)
     return {name: text.encode() for name, text in found.items()}
@@ -110,23 +113,27 @@ def _owned_sections(cinder: Cinder) -> Sections:
         "cinder_sys_admin": {"capabilities": ""},
         "privsep_osbrick": {"capabilities": ""},
     }
+
     if tenant := spec.internal_tenant:
         sections["DEFAULT"]["cinder_internal_tenant_project_id"] = tenant.project_id
         sections["DEFAULT"]["cinder_internal_tenant_user_id"] = tenant.user_id
     if spec.glance_endpoint:
         sections["DEFAULT"]["glance_api_servers"] = spec.glance_endpoint
+
     if spec.key_manager:
         sections["key_manager"] = {"backend": "barbican"}
         sections["barbican"] = {
             "barbican_endpoint": spec.key_manager.barbican.endpoint,
             "auth_endpoint": spec.keystone_endpoint,
         }
+
     if spec.delegation:
         sections["delegation_auth"] = delegation.options(spec.delegation)
     if ca_file := broker_ca_file(spec.messaging):
         sections["oslo_messaging_rabbit"] = {"ssl": "true", "ssl_ca_file": ca_file}
     if spec.policy_overrides is not None:
         sections["oslo_policy"] = {"policy_file": PROFILE.config_dir + oslo.POLICY_FILE}
+
     return sections
 
 

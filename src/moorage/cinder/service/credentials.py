@@ -76,17 +76,20 @@ def resolve(cinder: Cinder, secrets: Secrets) -> Credentials | Waiting:
     connection = resolve_connection(cinder.instance, secrets.get(database.name) if database else None)
     if isinstance(connection, SecretFault):
         return Waiting("WaitingForDBCredentials", str(connection), after=POLL)
+
     try:
         login = spec.messaging.secret_ref
         transport = read_transport(spec.messaging, secrets.get(login.name) if login else None)
         broker_ca = _broker_ca(spec.messaging, secrets)
     except SecretFault as fault:
         return Waiting("WaitingForMessagingCredentials", str(fault), after=POLL)
+
     ref = spec.service_user.secret_ref
     try:
         password = secret_text(secrets.get(ref.name), ref.name, ref.key)
     except SecretFault as fault:
         return Waiting("WaitingForServiceUserCredentials", str(fault), after=POLL)
+
     brokers = tuple(broker.address for broker in transport.brokers)
     return Credentials(connection, SecretText(transport.url), SecretText(password), broker_ca, brokers)
 

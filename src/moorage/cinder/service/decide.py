@@ -118,25 +118,30 @@ def backup(state: CinderState) -> RuleResult:
         live = state.owned(DEPLOYMENT, BACKUP)
         stop = live and not is_terminating(live) and state.once("Backup", Remove(DEPLOYMENT, live, "Foreground"))
         return stop or Satisfied("BackupNotRequired")
+
     if isinstance(files, SecretFault):
         return Waiting("WaitingForBackup", str(files), after=15)
     if isinstance(files, Stalled):
         return files
+
     if waits_for := _rollout_waits_for(state, BACKUP):
         return Waiting("WaitingForBackup", f"the change is rolled out to {waits_for} first", after=_POLL)
     nfs = files.target.nfs
     if nfs and state.host_mounts is not None and nfs.share not in state.host_mounts:
         return Stalled("MountRefused", one_machine_advice(nfs.share))
+
     hold = _backup_key_hold(state, files)
     used = (state.held_backup if hold else None) or files
     secrets = [
         item.bundle.secret(cinder.metadata.namespace, cinder.ref, cinder.instance.labels) for item in (files, used)
     ]
     deployment = backup_deployment(cinder, state.baseline, used, state.host_mounts)
+
     if plan := state.once("Backup", *(Project(SECRET, item) for item in secrets), Ensure(DEPLOYMENT, deployment)):
         return plan
     if hold and hold.action and (plan := state.once("KeyCheck", hold.action)):
         return plan
+
     held = hold and Waiting(hold.reason, hold.message, after=_POLL)
     return _backup_fault(state) or held or Satisfied("BackupReady", "; ".join(files.conflicts[:5]))
 

@@ -50,18 +50,21 @@ def _edits(old: CinderSpec, new: CinderSpec, name: str) -> Iterator[Edit]:
     )
     if old.backup.ceph and new.backup.ceph:
         yield from pool_edits("spec.backup.ceph", old.backup.ceph, new.backup.ceph, "backups")
+
     before, after = (
         "" if url_fault(url) else urlsplit(url).hostname for url in (old.keystone_endpoint, new.keystone_endpoint)
     )
     if before and after and before != after:
         effect = "unless this is the same Keystone, existing volumes belong to projects that it does not have"
         yield Edit("spec.keystoneEndpoint", before, after, effect)
+
     if old.key_manager and old.key_manager != new.key_manager:
         effect = "unless Cinder still reaches the same Barbican, encrypted volumes become unreadable"
         endpoint = new.key_manager.barbican.endpoint if new.key_manager else ""
         before = without_user(old.key_manager.barbican.endpoint)
         after = without_user(endpoint)
         yield Edit("spec.keyManager.barbican.endpoint", before, after, effect)
+
     if old.internal_tenant and new.internal_tenant and old.internal_tenant.project_id != new.internal_tenant.project_id:
         effect = "cached image volumes stay in the previous project; delete them there"
         yield Edit(

@@ -73,6 +73,7 @@ def _check_option(cinder: Cinder, section: str, key: str, value: str, old: JsonO
         stored = is_stored(old, value, "extraConfig", section, key)
         yield from check_option(catalog.option_types(cinder), path, section, key, value, stored=stored)
         yield from _warnings(cinder, path, section, key, value)
+
         if catalog.is_in_no_release(section, key):
             hint = catalog.option_hint(cinder, section, key) or "check its spelling"
             yield f"{path}: no supported Cinder release has this option; {hint}"

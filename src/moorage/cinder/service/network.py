@@ -37,21 +37,25 @@ def network_policy(
     spec = cinder.spec
     if spec.network_policy is None:
         return None
+
     ports = workloads.common_egress_ports(spec.database, spec.cache) | {_GLANCE_PORT, _NOVA_PORT}
     ports |= _ports([*broker_addresses(spec.messaging), *brokers])
     barbican = spec.key_manager.barbican.endpoint if spec.key_manager else None
     delegation = spec.delegation.url if spec.delegation else None
     for url in filter(None, (spec.keystone_endpoint, spec.glance_endpoint, barbican, delegation)):
         ports |= _ports([urlsplit(url).netloc]) | ({80} if url.startswith("http://") else set())
+
     for options in {backend.text("nfs", "mountOptions") for backend in backends if backend.text("type") == "NFS"}:
         ports |= _nfs_ports(options)
     if backup and backup.nfs:
         ports |= _nfs_ports(backup.nfs.mount_options)
+
     policy = workloads.network_policy(
         cinder.instance, spec.network_policy, ingress=[PROFILE.port], egress=ports, gateway=spec.gateway
     )
     monitor = {"from": [workloads.OPERATOR_PEER], "ports": [{"protocol": "TCP", "port": MONITOR_PORT}]}
     policy["spec"]["ingress"].append(monitor)
+
     networks = [item for backend in backends for item in backend.texts("rbd", "networks")]
     monitors = [item for backend in backends for item in backend.texts("rbd", "monitors")]
     if target := backup.pool if backup else None:
@@ -59,6 +63,7 @@ def network_policy(
         monitors = [*monitors, *target.monitors]
     if cidrs := sorted(filter(_is_canonical, set(networks))):
         policy["spec"]["egress"].insert(2, _ceph_rule(cidrs, set(monitors)))
+
     return policy
 
 

@@ -174,17 +174,20 @@ def _events(state: CinderState, status: JsonObject) -> Iterator[Event]:
         yield Event("Normal", "UpgradeStarted", f"upgrading from {state.installed} to {status['targetRelease']}")
     if before.installed_release and status.get("installedRelease") not in (None, before.installed_release):
         yield Event("Normal", "UpgradeComplete", f"release {status['installedRelease']} is installed")
+
     if isinstance(state.backup, BackupFiles):
         yield from (Event("Warning", "CephFileConflict", text) for text in state.backup.conflicts[:MAX_LISTED])
     volume = state.cinder.spec.volume
     if state.access is not None and volume.migrates_to_rbd:
         conflicts = state.access.conflict_messages("cannot come from NFS or another Ceph cluster")
         yield from (Event("Warning", "CephFileConflict", text) for text in conflicts[:MAX_LISTED])
+
     attached = [backend.stored for backend in state.backends if not backend.deleting]
     yield from (Event("Warning", "MigrationDisabled", text) for text in migration_warnings(volume.migrate_to, attached))
     if (target := state.backup_target) and target.nfs and target.backend:
         shared = backup_export_warnings(target.nfs.server, target.nfs.path, attached)
         yield from (Event("Warning", "SharedBackendStorage", text, target.backend.ref) for text in shared)
+
     users: dict[str, list[str]] = {}
     for backend in state.backends:
         if backend.projected:

@@ -35,6 +35,7 @@ def add_mount_sidecar(template: JsonObject, monitor: JsonObject, own: Nfs | None
     arguments = []
     volumes = [_MOUNTS, MOUNT_STATUS]
     mounts = [{**_MOUNTS.mount, "mountPropagation": "Bidirectional"}, MOUNT_STATUS.mount]
+
     if list_secret is not None:
         source = {"secretName": list_secret, "optional": True, "items": [{"key": LIST_KEY, "path": LIST_KEY}]}
         volumes.append(Volume("exports", _LIST_DIR, {"secret": source}))
@@ -42,8 +43,10 @@ def add_mount_sidecar(template: JsonObject, monitor: JsonObject, own: Nfs | None
         arguments += ["--list", f"{_LIST_DIR}/{LIST_KEY}", MOUNT_BASE, MOUNT_STATUS.path]
     if own is not None:
         arguments += [own.share, mount_point(own.share), own.mount_options, MOUNT_ERROR]
+
     mounter = sidecar("mount", monitor["image"], pods.script("mount_nfs.py", *arguments), mounts)
     root = {"privileged": True, "runAsNonRoot": False, "runAsUser": 0}
+
     pod = template["spec"]
     shared = {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
     pod["initContainers"].append({**mounter, "resources": monitor["resources"], "securityContext": root})

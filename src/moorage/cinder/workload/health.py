@@ -60,15 +60,18 @@ class HealthCache:
         known = self._entries.get(key)
         pod = None
         report = PodReport()
+
         if known is not None and known.deployment_version == version:
             if ctx.now() < known.expires:
                 return known.report
             if known.pod is not None and known.report.diagnosis is not None and rolled_out(deployment):
                 pod = known.pod
                 report = PodReport(await _diagnosis(ctx, known.pod, host))
+
         may_have_pods = replaced(deployment) or deployment["metadata"].get("generation", 1) > 1
         if report.diagnosis is None and may_have_pods:
             pod, report = await _find_pod(ctx, cinder, deployment, labels, host)
+
         unreachable = report.diagnosis is None and rolled_out(deployment)
         expires = ctx.now() + (_REUSE_UNREACHABLE if unreachable else _REUSE)
         self._entries[key] = _Entry(version, expires, pod, report)

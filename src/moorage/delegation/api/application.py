@@ -87,11 +87,13 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
     identifier = f"req-{uuid.uuid4()}"
     request_id.set(identifier)
     authenticated.set(None)
+
     try:
         _limit_address(ctx, request)
         for name, value in request.match_info.items():
             if not _PATH_PATTERNS[name].fullmatch(value):
                 raise ApiError(404, "not_found", f"{name}: must match {PATH_PARAMETERS[name]}")
+
         if ctx.rollback.detected and route.path.startswith("/v4/"):  # requests for Keystone do not need the store
             await ctx.rollback.check()
         response = await route.handler(ctx, request)
@@ -103,6 +105,7 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
         result = error.code
         if error.code == "invalid_client":
             response.force_close()  # a new connection presents the client's current certificate
+
     response.headers.setdefault("Cache-Control", "no-store")
     response.headers["X-OpenStack-Request-ID"] = identifier
     metrics.REQUESTS.labels(operation, result).observe(time.perf_counter() - started)

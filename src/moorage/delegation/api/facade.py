@@ -44,21 +44,25 @@ async def validate_token(ctx: Context, request: web.Request) -> web.Response:
     subject = request.headers.get("X-Subject-Token", "")
     if not TOKEN_SYNTAX.fullmatch(subject):
         raise not_found("token")
+
     if not is_delegated_token(ctx, subject):
         response = await forward(ctx, request, "/auth/tokens")
         # Aodh creates its trusts at the identity endpoint of the user's catalog.
         if response.status == 200 and request.method == "GET" and trusts.trust_service(ctx, request):
             _point_identity_here(request, response)
         return response
+
     # A token's holder may always look it up, whatever its audience: clients get their catalog this way.
     caller = None if bearer_token(request) == subject else await user(ctx, request)
     service_types = [request.match_info["service_type"]] if "service_type" in request.match_info else []
     window = await _expiry_window(ctx, request, caller)
+
     try:
         claims = await validate(ctx, subject, service_types if caller else None, expiry_window=window)
     except InvalidToken as error:
         _log.info("validation_refused", reason=str(error))
         raise not_found("token") from None  # the middleware takes 401 to mean that its own token is invalid
+
     if caller:
         await ctx.policy.enforce("token:validate", caller, {"user_id": claims.sub})
     return json_response(await token_body(ctx, request, claims), headers={"X-Subject-Token": subject})

@@ -61,18 +61,21 @@ class AuditLog:
             create_directory(directory, 0o700)
         if not (directory.is_dir() and os.access(directory, os.W_OK)):
             raise InputError("delegation.audit_directory", f"cannot write to {directory}", "Check its permissions")
+
         self._directory = directory
         self._key = key
         self._guard = guard
         self.process_id = str(uuid.uuid4())
         self._observer = {"typeURI": "service/security", "id": self.process_id, "name": socket.gethostname()}
         self._batcher = Batcher(self._flush)
+
         self._queued = 0
         self._file: BinaryIO | None = None
         self._file_key = b""
         self._segment = ""
         self._sequence = 0
         self._size = 0
+
         self._copy = StdoutCopy() if stdout else None
         self.failure: OSError | None = None
         """Why the last write failed, if it did."""
@@ -185,11 +188,13 @@ class AuditLog:
         if key != self._file_key:  # so that a retired key is needed only for files from its own time
             self._close_file()
             self._file_key = key
+
         file = self._current_file()
         if self._sequence == 0:
             # Link the file to the one before, so that a copy of the log without its index still shows most losses.
             node, previous = index.append(self._directory)
             records[0].update(node=node, follows=str(previous or ""))
+
         positions = []
         for record in records:
             self._sequence += 1
@@ -198,12 +203,15 @@ class AuditLog:
             if self._sequence == 1 or record["outcome"] == "pending":
                 time = datetime.fromisoformat(record["eventTime"])
                 positions.append(index.Position(self._segment, self._sequence, time))
+
         lines = [orjson.dumps(record, option=orjson.OPT_APPEND_NEWLINE) for record in records]
         self._size += file.write(b"".join(lines))
         file.flush()
         os.fdatasync(file.fileno())
+
         if positions:
             index.append(self._directory, positions)
+
         if self._copy:
             for line in lines:
                 self._copy.write(line)

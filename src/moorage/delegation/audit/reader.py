@@ -110,11 +110,13 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
             coverage.expected.update(positions)
             coverage.indexed.update(at.segment for at in positions)
             return None
+
         if first.startswith(CHECKPOINT_START) or path.name == CHECKPOINT_NAME:
             coverage.checkpoint.merge(Checkpoint.parse(first, path))
             return None
         if first.startswith(_STORE_STARTS) or path.name.endswith(("-wal", "-shm")):
             return None
+
         named = index.SEGMENT.search(path.name)
         is_log = bool(named) or ".jsonl" in path.name or _EVENT_MARK in first
         if is_log and first.startswith(b"{") and first.endswith(b"\n"):
@@ -127,15 +129,18 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
                 "is not an audit event, in plain text or compressed with gzip, bzip2, xz or zstd",
                 "Unpack or decrypt the file, or move it away if it holds no events",
             )
+
     return None
 
 
 def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Iterator[JsonObject]:
     latest: dict[str, tuple[int, str]] = {}
     line = b""
+
     for number, line in enumerate(read_lines(path), 1):
         if not line.endswith(b"\n"):
             break  # still being written, or cut by a crash before it was acknowledged
+
         where = f"{path}:{number}"
         event = _verify(line, where, key)
         segment = event["segment"]
@@ -143,12 +148,14 @@ def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Itera
         if segment in latest and seq <= latest[segment][0]:
             raise RefusedError(latest[segment][1], "events were reordered", "Use an intact copy of the file")
         latest[segment] = seq, where
+
         if "node" in event:
             coverage.nodes.add(event["node"])
             coverage.processes.add(event["observer"]["id"])
             coverage.expected.update(index.parse_positions([event["follows"].encode()]))
         if coverage.add(index.Position(segment, seq, datetime.fromisoformat(event["eventTime"])), where):
             yield event
+
     if latest:
         coverage.note_directory(path.parent)
     if not line.endswith(b"\n"):

@@ -20,16 +20,19 @@ def resolve_ceiling(update: DelegationUpdate, roles: Sequence[Role], implied: Im
     names = {role.id: role.name for role in roles}
     global_ids = {role.id for role in roles if not role.domain_id}
     references = [RoleReference(id=text) if text in names else RoleReference(name=text) for text in update.max_role_ids]
+
     ceiling: set[str] = set()
     for reference in (*references, *update.max_roles):
         role_id = resolve_role(reference, names, field)
         if role_id is None:
             raise invalid_request(f"{field}: no role {reference.id or reference.name!r}; see `openstack role list`")
+
         # Tokens never carry a domain-specific role, only the global roles that it implies.
         usable = {role_id} if role_id in global_ids else expand([role_id], implied) & global_ids
         if not usable:
             raise invalid_request(f"{field}: {names[role_id]!r} implies no global role; name a global role instead")
         ceiling |= usable
+
     if len(ceiling) > 100:
         raise invalid_request(f"{field}: name at most 100 roles")
     return tuple(sorted(ceiling))
@@ -80,19 +83,23 @@ def _problems(client: Client, config: Config) -> Iterator[str]:
             yield "spiffe_ids: this service accepts no SVIDs; add [spiffe] to its configuration first"
         elif parse_pattern(text).trust_domain != config.spiffe.trust_domain:
             yield f"spiffe_ids: {text} must be in trust domain {config.spiffe.trust_domain}"
+
     if len(set(client.spiffe_ids)) != len(client.spiffe_ids):
         yield "spiffe_ids: list each ID once"
     if not set(client.grant_types) <= {SERVICE_GRANT, TOKEN_EXCHANGE}:
         yield f"grant_types: only {SERVICE_GRANT} and {TOKEN_EXCHANGE} are supported"
+
     policy = client.delegation
     if policy is None:
         return
+
     if not client.spiffe_ids:
         yield "spiffe_ids: delegation requires at least one"
     if not policy.display_name:
         yield "delegation.display_name: required; set the name that users will see"
     for missing in _needed_grant_types(policy) - set(client.grant_types):
         yield f"grant_types: add {missing}, or leave the field out"
+
     if policy.on_behalf_of:
         if client.token_endpoint_auth_method != "tls_client_auth":  # noqa: S105
             yield "delegation.on_behalf_of: requires token_endpoint_auth_method tls_client_auth"

@@ -27,10 +27,12 @@ async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         return None
+
     state = Observed(KIND.parse(obj))
     spec = state.service.spec
     if state.deleting and spec.deletion_policy == "Retain":
         return state
+
     secret = Key(key.namespace, spec.credentials_secret_ref.name)
     tokens = _TOKENS.setdefault(ctx.http, Tokens(ctx.clock))
     try:
@@ -39,6 +41,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
         role_ids = await registry.role_ids(spec.max_roles) if spec.max_roles and not state.deleting else {}
     except ReconcileError as error:
         return replace(state, failure=error.outcome)
+
     owners = ctx.cache.list(KIND.resource, index=BY_MARKER.name, value=client.description) if client else ()
     marked_by = str(key_of(owners[0])) if owners else ""
     return replace(state, registry=registry, client=client, role_ids=role_ids, marked_by=marked_by)

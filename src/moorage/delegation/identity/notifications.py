@@ -67,6 +67,7 @@ def affected_scope(body: bytes) -> Scope | None:
     """Interpret a `basic` or `cadf` notification. Return None if it is irrelevant or malformed."""
     if len(body) > MAX_MESSAGE_BYTES:
         return None
+
     try:
         message = orjson.loads(body)
         if "oslo.message" in message:  # the envelope of the messagingv2 driver
@@ -74,8 +75,10 @@ def affected_scope(body: bytes) -> Scope | None:
         event, payload = str(message["event_type"]), _Payload.model_validate(message["payload"])
     except (KeyError, TypeError, ValueError):
         return None
+
     if payload.outcome != "success":
         return None
+
     match event.split("."):
         # Keystone announces disabling as an update.
         case ["identity", "user" | "project" | "domain" as kind, "updated" | "deleted"] if payload.resource_info:
@@ -104,6 +107,7 @@ def read_brokers(options: NotificationOptions) -> list[Broker]:
     """Convert an oslo.messaging transport URL, which may list several hosts, to AMQP URLs."""
     if options.transport_url_file is None:
         return []
+
     invalid = InputError(
         _URL_OPTION,
         "must contain rabbit://USER:PASSWORD@HOST[:PORT][,...]/[VHOST]",
@@ -112,6 +116,7 @@ def read_brokers(options: NotificationOptions) -> list[Broker]:
     parts = _TRANSPORT_URL.fullmatch(read_secret(options.transport_url_file, _URL_OPTION).reveal().strip())
     if not parts:
         raise invalid
+
     tls = None
     ssl_requested = re.search(r"(^|&)ssl=(1|true|yes|on)($|&)", parts["query"] or "", re.IGNORECASE)
     if options.ca_file or parts["scheme"] == "amqps" or ssl_requested:
@@ -119,6 +124,7 @@ def read_brokers(options: NotificationOptions) -> list[Broker]:
             tls = ssl.create_default_context(cafile=options.ca_file)
         except OSError:
             raise InputError("notifications.ca_file", "cannot be loaded", "Supply CA certificates in PEM") from None
+
     scheme, default_port = ("amqps", 5671) if tls else ("amqp", 5672)
     brokers = []
     for entry in parts["hosts"].split(","):
@@ -128,12 +134,15 @@ def read_brokers(options: NotificationOptions) -> list[Broker]:
             port = urlsplit(f"//{address}").port
         except ValueError:
             raise invalid from None
+
         # Requiring both credentials also keeps a fragment of a badly encoded password from being logged as a host.
         if not (user and password and re.fullmatch(r"([\w.-]+|\[[\w:.]+\])(:\d+)?", address, re.ASCII)) or port == 0:
             raise invalid
+
         address = address if port else f"{address}:{default_port}"
         user, password, vhost = (quote(unquote(text), safe="") for text in (user, password, parts["vhost"]))
         brokers.append(Broker(address, SecretText(f"{scheme}://{user}:{password}@{address}/{vhost}"), tls))
+
     return brokers
 
 
@@ -217,6 +226,7 @@ class _Consumer:
     async def _listen(self, broker: Broker) -> None:
         options = self._options
         inbox: asyncio.Queue[AbstractIncomingMessage] = asyncio.Queue()
+
         async with await broker.connect() as connection:
             channel = await connection.channel()
             await channel.set_qos(prefetch_count=_PREFETCH)
@@ -226,10 +236,12 @@ class _Consumer:
             # Only Keystone declares the exchange: a wrong guess at its durability could stop Keystone's publishing.
             await queue.bind(options.exchange, f"{options.topic}.info")
             tag = await queue.consume(inbox.put)
+
             # aio-pika does not report that RabbitMQ cancelled a consumer, as it does when the queue is deleted.
             consumers = (await channel.get_underlay_channel()).consumers  # type: ignore[attr-defined]
             self._reported.clear()
             _log.info("receiving Keystone notifications", broker=broker.address, queue=options.queue)
+
             while not channel.is_closed and tag in consumers:
                 batch = []
                 with suppress(TimeoutError):

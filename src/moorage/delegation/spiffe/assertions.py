@@ -69,10 +69,13 @@ async def verify_assertion(
         raise invalid_client(f"client_assertion: {describe(error)}") from None
     except ValueError as error:
         raise invalid_client(f"client_assertion: sub: {error}") from None
+
     if spiffe_id.trust_domain != options.trust_domain:
         raise invalid_client(f"client_assertion: sub must be in the trust domain {options.trust_domain}")
+
     _check_audience(claims, audiences, options)
     _check_times(claims, options, now)
+
     if claims.jti:
         identity = f"{spiffe_id.trust_domain}|{spiffe_id}|{claims.jti}"
     elif options.assertion_jti == "hash_fallback":
@@ -80,6 +83,7 @@ async def verify_assertion(
     else:
         _log.warning("JWT-SVID refused", spiffe_id=str(spiffe_id), reason=_MISSING_JTI)
         raise invalid_client(_MISSING_JTI)
+
     return Assertion(spiffe_id, hashlib.sha256(identity.encode()).hexdigest(), claims.iat, claims.exp)
 
 

@@ -65,12 +65,14 @@ async def chain_access(ctx: Context, chain: Chain) -> tuple[Access, list[float]]
         raise InvalidToken("the user has ended this operation; a new token from the user is needed")
     if await _is_revoked(ctx, chain):
         raise InvalidToken("the user's original token was revoked")
+
     access = await ctx.keystone.access(subject)
     if not access.enabled:
         raise InvalidToken("the user, the project or one of their domains is disabled")
     owners = [item.domain_id for item in (access.user, access.project) if item]
     if owners != [subject.user_domain_id, subject.project_domain_id]:  # confines a stolen key to its domain's users
         raise InvalidToken("the user or the project belongs to another domain")
+
     roles = effective_roles(chain.roles, access.roles, ())
     if not roles:
         raise InvalidToken("the user has no stored assignment of the token's roles")

@@ -30,15 +30,18 @@ async def exchange(ctx: Context, service: AuthenticatedClient, domain_id: str, r
         access, deadlines = await chain_access(ctx, chain)
     except InvalidToken as error:
         raise invalid_grant(f"subject_token: {error}") from None
+
     audience = await resolve_audience(ctx, request.audience, chain.audience)
     client = await reload_client(ctx, service, domain_id, TOKEN_EXCHANGE)
     lifetime = min(client.policy.max_operation_lifetime or 0, ctx.config.delegation.max_operation_lifetime_limit)
     operation_end = chain.root.auth_time + lifetime
     if time.time() >= operation_end:
         raise invalid_grant("operation lifetime exhausted; a new token from the user is needed")
+
     roles = effective_roles(chain.roles, access.roles, client.policy.max_role_ids)
     if not roles:
         raise forbidden("this client may hold none of the user's roles", "access_denied")
+
     authorization = Authorization(
         access=replace(access, roles=narrow_roles(roles, request.scope, request.role_ids)),
         actor=Actor(client_id=client.client_id, sub_type="spiffe", sub=str(service.spiffe_id)),

@@ -65,10 +65,12 @@ async def issue(
     scope = OpenStackContext.from_access(authorization.access)
     options = ctx.config.delegation
     keyring = await ctx.keys.ensure(scope.user_domain_id)
+
     now = int(time.time())
     expiry = int(min([now + options.service_token_lifetime, *authorization.deadlines]))
     if expiry <= now:
         raise invalid_grant("the delegated authority has expired")
+
     claims = Claims(
         iss=ctx.config.issuer(scope.user_domain_id),
         sub=scope.user_id,
@@ -86,6 +88,7 @@ async def issue(
         delegation_context=authorization.delegation,
         openstack_context=scope,
     )
+
     header = {"alg": ALGORITHM, "typ": "at+jwt", "kid": keyring.primary.kid}
     payload = claims.model_dump_json(exclude_none=True)
     text = jws.serialize_compact(header, payload, ctx.keys.signing_key(keyring), registry=_REGISTRY)
@@ -96,12 +99,14 @@ async def issue(
             f"scope: a token with these {len(scope.roles)} roles would have {len(text)} bytes, and web servers refuse"
             f" more than {MAX_TOKEN_BYTES}; name fewer roles in scope, or lower the service's role ceiling",
         )
+
     await ctx.writability.require_room()
     event = Event(event_name, initiator, target_id, {**claims.audit_details(), **authorization.evidence})
     if options.audit_mode == "durable":
         await ctx.audit.record(event)
     else:
         ctx.audit.enqueue(event)
+
     return IssuedToken(text, claims)
 
 
@@ -125,6 +130,7 @@ async def verify(ctx: Context, token: str, expiry_window: int = 0) -> Claims:
     keyring = await ctx.keys.get(domain_id) if domain_id else None
     if keyring is None:
         raise InvalidToken("not issued by this service")
+
     now = time.time()
     try:
         signed = jws.extract_compact(token.encode())
@@ -135,10 +141,12 @@ async def verify(ctx: Context, token: str, expiry_window: int = 0) -> Claims:
         parse_audience(claims.aud, keyring.domain_id)
     except _MALFORMED:
         raise InvalidToken("malformed, or signed with an unknown key") from None
+
     if claims.openstack_context.user_domain_id != domain_id:
         raise InvalidToken("signed for a user of another domain")
     if not claims.nbf - ctx.config.clock_skew <= now < claims.exp + expiry_window:
         raise InvalidToken("expired or not yet valid")
     if claims.jti in keyring.revoked_jtis:
         raise InvalidToken("revoked")
+
     return claims

@@ -33,6 +33,7 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
     audience = parse_audience(claims.aud, claims.subject.user_domain_id)
     if service_types is not None and not covers(audience, service_types):
         raise InvalidToken("meant for another service")
+
     client = await _check_actor(ctx, claims)
     delegation = claims.delegation_context
     if isinstance(delegation, GrantContext):
@@ -44,10 +45,12 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
         # Keystone purges its revocation events, so it can vouch for a chain only for so long after the last exchange.
         if time.time() >= max(claims.exp, min([claims.iat + MAX_TOKEN_LIFETIME, *deadlines])):
             raise InvalidToken("expired too long ago, or with its application credential")
+
     # Keep the signed names: a role that was renamed since must not gain meaning.
     roles = effective_roles(access.roles, claims.roles, client.policy.max_role_ids if client else ())
     if not roles:
         raise InvalidToken("the user no longer has the token's roles")
+
     scope = OpenStackContext.from_access(replace(access, roles=roles))
     return claims.model_copy(update={"openstack_context": scope, "scope": to_scope(scope.roles)})
 

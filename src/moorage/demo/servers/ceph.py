@@ -153,20 +153,25 @@ class Ceph:
         self.conf.write_text(
             CONF.format(fsid=self.fsid, addresses=addresses, host=self.host, folder=self.folder, size=20 * 2**30)
         )
+
         keyring = self.folder / "keyring"
         monmap = self.folder / "monmap"
         osd_id = str(uuid.uuid4())
+
         self.run("ceph-authtool", "--create-keyring", keyring)
         for name, caps in CAPS.items():
             options = [word for service, cap in caps.items() for word in ("--cap", service, cap)]
             self.run("ceph-authtool", keyring, "--name", name, "--gen-key", *options)
+
         self.run("monmaptool", "--create", "--fsid", self.fsid, "--addv", "a", addresses, monmap)
         self.run("ceph-mon", "-i", "a", "--mkfs", "--monmap", monmap, "--keyring", keyring)
         self.start_monitor()
+
         manager = self._start("mgr", "x")
         self.run("ceph", "osd", "new", osd_id, "0")
         self.run("ceph-osd", "-i", "0", "--mkfs", "--osd-uuid", osd_id, "--no-mon-config")
         self.start_osd()
+
         manager.wait_until(lambda: self._query("df")["stats"]["total_bytes"] > 0, limit=LIMIT)
 
     def stop(self) -> None:

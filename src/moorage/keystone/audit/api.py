@@ -62,18 +62,21 @@ class Api:
             page = self.get(path, query)
             if not page.get("truncated") and not _next_link(page):
                 return Listing(_items(path, page, collection), True)
+
         query["limit"] = _PAGE_SIZE  # overrides list_limit where the release allows it
         found: dict[Any, JsonObject] = {}
         for _ in range(PAGE_LIMIT):
             page = self.get(path, query)
             before = len(found)
             found |= {item.get("id", repr(item)): item for item in _items(path, page, collection)}
+
             if not (link := _next_link(page)):
                 return Listing([*found.values()], not page.get("truncated"))
             if len(found) == before:  # this list ignores `marker`
                 break
             # Only the query is used: the link names Keystone's public host, which must not receive the token.
             query = dict(parse_qsl(urlsplit(link).query, keep_blank_values=True))
+
         return Listing([*found.values()], False)
 
     def call(
@@ -85,6 +88,7 @@ class Api:
             self._session.invalidate()
             self._log_in()
             response = self._send(method, path, params=query, json=body, allow_reauth=False)
+
         request = f"{method} {path}"
         status = response.status_code
         decoded = _decoded(response)

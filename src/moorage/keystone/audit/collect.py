@@ -56,18 +56,22 @@ def collect(
     snapshot = reader.snapshot
     if api.access.domain_scoped:
         snapshot.gaps.append(Gap("forbidden", "other domains", "the credential is scoped to one domain"))
+
     reader.read_lists()
     reader.read_protocols()
     reader.read_auth_methods()
     reader.read_domain_configs()
+
     progress("trying the directories")
     try_directories(api, snapshot, directories)
+
     reader.read_mapped_groups()
     reader.read_mapped_roles()
     reader.read_assignments()
     reader.read_administrators()
     reader.read_credentials()
     reader.read_trusts()
+
     snapshot.domain_files = dict(domain_files or {})
     snapshot.gaps += (_CONF_UNSEEN if domain_files else _FILES_UNSEEN, *_ALWAYS_UNSEEN)
     return snapshot
@@ -90,6 +94,7 @@ class _Reader:
         self._roles = self._collection("roles", "/roles", "roles")
         snapshot.providers = self._collection("identity providers", PROVIDERS, "identity_providers")
         snapshot.mappings = self._collection("mappings", MAPPINGS, "mappings")
+
         if not any(
             found.items or found.is_complete for found in (snapshot.domains, snapshot.providers, snapshot.mappings)
         ):
@@ -97,6 +102,7 @@ class _Reader:
                 raise TransportError(snapshot.url, snapshot.gaps[-1].reason, "Check the address and Keystone's log")
             fix = "Use a system-scoped reader (OS_SYSTEM_SCOPE=all) or an administrator"
             raise InputError("credentials", "may not list domains, identity providers or mappings", fix)
+
         for path, found, is_canary in (
             (PROVIDERS, snapshot.providers, is_canary_provider),
             (MAPPINGS, snapshot.mappings, is_canary_mapping),
@@ -104,6 +110,7 @@ class _Reader:
             for id in [id for id, item in found.items.items() if is_canary(item)]:
                 snapshot.leftovers.append(f"{path}/{id}")
                 del found.items[id]
+
         for id, mapping in snapshot.mappings.items.items():
             for number, why in enumerate(map(rule_fault, mapping["rules"])):
                 if why:

@@ -95,12 +95,14 @@ def _probe(canary: Canary, variables: Sequence[str], progress: Progress) -> Head
     open_routes = [route for route in routes if controls[route] == 403]
     # The web server may protect the provider's path, but /auth/tokens always reaches Keystone.
     is_conclusive = all(status in (401, 403) for route, status in controls.items() if not route.is_provider_path)
+
     arrived: dict[str, str] = {}
     stripped: set[str] = set()
     for done, variable in enumerate(variables):
         progress(f"checking header {variable} ({done + 1} of {len(variables)})")
         if not _CHECKABLE.fullmatch(variable) or variable.count("_") - 1 > MAX_SEPARATORS:
             continue
+
         statuses = set()
         for request, status in _attempts(canary, variable, open_routes):
             statuses.add(status)
@@ -109,6 +111,7 @@ def _probe(canary: Canary, variables: Sequence[str], progress: Progress) -> Head
                 break
         if is_conclusive and statuses <= {401}:
             stripped.add(variable)
+
     return HeaderResults(arrived, frozenset(stripped))
 
 

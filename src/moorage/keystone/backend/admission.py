@@ -246,6 +246,7 @@ def _check_sidecar_names(backend: KeystoneIdentityBackend) -> Iterator[FieldErro
     block = federation.federated(backend)
     if block is None:
         return
+
     name = backend.metadata.name
     if federation.data_key(backend, "conf") in federation.RESERVED_KEYS:
         yield invalid(
@@ -255,6 +256,7 @@ def _check_sidecar_names(backend: KeystoneIdentityBackend) -> Iterator[FieldErro
         )
     if len(federation.data_key(backend, "idp-metadata.xml")) > federation.KEY_LIMIT:
         yield invalid("metadata.name", name, "is too long for the data keys of a Secret")
+
     keys = [
         (f"spec.mappings[{number}].remote[{index}].type", remote.type)
         for number, rule in enumerate(backend.spec.mappings or ())
@@ -262,10 +264,12 @@ def _check_sidecar_names(backend: KeystoneIdentityBackend) -> Iterator[FieldErro
     ]
     if backend.spec.oidc or block.remote_id_attribute.startswith("HTTP_"):  # SAML checks the prefix itself
         keys.append((f"spec.{backend.spec.type.lower()}.remoteIDAttribute", block.remote_id_attribute))
+
     spelled = [(path, key) for path, key in keys if federation.ID.fullmatch(key)]  # the rest are rejected elsewhere
     faults = [(path, key, why) for path, key in spelled if (why := federation.claim_fault(key))]
     prefix = claim_names.OIDC if backend.spec.oidc else claim_names.MELLON
     yield from (invalid(path, key, why + _spelling_hint(key, prefix)) for path, key, why in faults)
+
     if not faults and (why := federation.spelling_limit_fault(backend)):
         path = federation.costliest_field(backend)
         yield invalid(path, "<rules>" if path == "spec.mappings" else "<names>", why)
@@ -282,10 +286,12 @@ def _annotations(backend: KeystoneIdentityBackend) -> Iterator[str]:
     found = backend.metadata.annotations or {}
     adopt = found.get(ADOPT)
     rollover = found.get(ROLLOVER)
+
     if adopt is not None and spec.type == "LDAP":
         yield f"metadata.annotations[{ADOPT}]: has no effect on type LDAP, which has no federation objects"
     elif adopt not in (None, "true", "false"):
         yield f'metadata.annotations[{ADOPT}]: has no effect: set it to "true" to adopt existing objects'
+
     if rollover is None:
         return
     if spec.saml is None:

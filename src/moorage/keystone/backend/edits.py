@@ -118,6 +118,7 @@ def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
             "spec.ldap.groups: was removed:"
             " the directory's groups disappear, and members lose the roles of those groups"
         )
+
     before = old.oidc or old.saml
     after = new.oidc or new.saml
     if before and after and before.remote_id != after.remote_id:
@@ -127,6 +128,7 @@ def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
         )
         path = "spec.oidc.issuer" if new.oidc else "spec.saml.idpEntityID"
         yield str(Edit(path, without_user(before.remote_id), without_user(after.remote_id), effect))
+
     was = id_sources(old)
     now = id_sources(new)
     if old.oidc and new.oidc and old.oidc.client_id != new.oidc.client_id and _SUBJECT.search("".join(now)):
@@ -134,9 +136,11 @@ def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
         yield str(Edit("spec.oidc.clientID", old.oidc.client_id, new.oidc.client_id, effect))
     if now and set(now) < set(was) and not any(source_edits(was, now)):
         yield f"spec.mappings: a rule was removed: if its users match a rule with another user ID, {_NEW_USER_IDS}"
+
     effect = "a new name is a new group, without the roles that others gave the old one"
     if new.type != "LDAP":  # a directory group keeps its ID under a new name
         yield from _replaced("spec.groups", _groups(old), _groups(new), effect)
+
     effect = "a new name is a new project, and existing resources stay in the old one"
     yield from _replaced("spec.mappings", _projects(old), _projects(new), effect)
 

@@ -119,16 +119,19 @@ def require_safe_names(backend: KeystoneIdentityBackend, errors: Iterable[FieldE
     """Skip the backend if it has errors, or names that are unsafe in files, paths or headers."""
     for error in errors:
         raise Skip("UnsafeValue", f"{error.path}: {error.detail}")
+
     block = federation.federated(backend)
     name = backend.metadata.name
     if not federation.PROVIDER_ID.fullmatch(federation.provider_name(backend)):
         raise Skip("UnsafeValue", "the provider name may contain only letters, digits, -, _ and, after the first, dots")
     if not federation.ID.fullmatch(block.protocol_id if block else ""):
         raise Skip("UnsafeValue", "the protocol name may contain only letters, digits, - and _")
+
     if backend.spec.keystone_ref.is_external:
         for error in native_claims.check(backend.spec):
             raise Skip("ClaimUnusable", f"{error.path}: {error.detail}")
         return
+
     if federation.data_key(backend, "conf") in federation.RESERVED_KEYS:
         raise Skip(
             "NameUnusable",

@@ -147,19 +147,23 @@ def _select(
     free_bytes = MAX_SECRET_BYTES - _SHARED_BYTES
     served: dict[str, _Served] = {}
     excluded: list[ExcludedBackend] = []
+
     for item in order:
         if item.backend.spec.type == "LDAP" or item.terminating:
             continue
+
         clash = clashes.get(item.name)
         found = Fault("", clash) if clash else _render_one(keystone, item, passphrase, directory)
         if isinstance(found, _Served) and found.size > free_bytes:
             why = f"all files together would have more than {MAX_SECRET_BYTES} bytes"
             found = Fault("TooLarge", f"{why}: reduce the CA bundle or the metadata of a backend")
+
         if isinstance(found, Fault):
             excluded.append(ExcludedBackend(item.name, found.message, fault=not found.pending, reason=found.reason))
         else:
             served[item.name] = found
             free_bytes -= found.size
+
     return served, tuple(sorted(excluded, key=lambda item: item.name))
 
 

@@ -103,14 +103,17 @@ class _Claims:
                 f"claim REMOTE_USER: its value depends on the old Apache configuration; check that {key} is the same"
             )
             return key
+
         if key != written:
             self.result.notes.append(f"claim {written} is now {key}")
+
         if self.prefix == MELLON and key not in _ALWAYS_FORWARDED:
             name = bare_name(written).lower() if is_key(written) else bare_name(written)
             if self.attributes.setdefault(key, name) != name:
                 self.result.left_out.append(f"claim {written}: another attribute also becomes {key}")
                 return placeholder(f"a key that starts with {self.prefix}")
             self.result.notes.append(f"{key} is read from the attribute {name}; check that the provider uses this name")
+
         return key
 
     def _key_of(self, written: str) -> str:

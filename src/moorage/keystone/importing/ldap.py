@@ -78,20 +78,25 @@ def convert(file: str, settings: Settings, result: Imported, read_file: ReadFile
     if not is_ldap(settings):
         fix = "Only LDAP domains can be imported. Without this option, Keystone uses its SQL database"
         raise InputError(file, f"[identity] driver is not ldap ({describe_driver(settings)})", fix)
+
     values = _known_values(settings, result)
     if not is_literal:
         values = without_templates(values, "", result.left_out)
     for name, expected in unreadable({name: value for name, value in values.items() if not _is_unfilled(value)}):
         raise InputError(settings["ldap", name].place(file), f"Keystone cannot read {name}", f"It expects {expected}")
+
     _replace_unwritable(values, result)
     _omit_empty(values, result)
+
     references = {"bindCredentialsSecretRef": _bind_secret(values, result), **_tls(values, result, read_file)}
     ldap = _typed_fields(values, result) | references
+
     if uses_enabled_defaults(values):
         values["user_enabled_invert"] = "false"
         result.notes.append("user_enabled_invert is set to false, because Moorage's default differs from Keystone's")
     if values.get("page_size", "").strip() and not _is_unfilled(values["page_size"]):
         values["page_size"] = str(int(values["page_size"]))
+
     result.spec = {"type": "LDAP", "ldap": ldap, "extraOptions": dict(sorted(values.items()))}
 
 
@@ -111,6 +116,7 @@ def _known_values(settings: Settings, result: Imported) -> dict[str, str]:
             result.notes.append(f"{where}{name} is omitted, because Keystone reads it only from keystone.conf")
         elif (section, name) != ("identity", "driver"):
             result.left_out.append(f"{where}{_why_unknown(section, name, is_json=not setting.line)}")
+
     return values
 
 
@@ -165,16 +171,19 @@ def _tls(values: dict[str, str], result: Imported, read_file: ReadFile) -> JsonO
     url = values.get("url", "")
     start_tls = values.get("use_tls", "")
     may_use_tls = bool(file or folder) and (_is_unfilled(url) or _is_unfilled(start_tls))
+
     if "ldaps://" not in url.lower() and start_tls.lower() not in TRUE_WORDS and not may_use_tls:
         if file or folder:
             result.notes.append("the CA settings are omitted, because the connection does not use TLS")
         return {}
+
     if result.is_external:
         result.notes.append(f"spec.ldapCAFile of the ExternalKeystone must name {file or 'a CA bundle on its hosts'}")
     if not file and folder.rstrip("/") in ("", SYSTEM_CA_DIR):
         image = "operator's" if result.is_external else "Keystone"
         result.notes.append(f"the public CAs of the {image} image are trusted; for a private CA, set spec.ldap.tls")
         return {}
+
     bundle = ""
     if file:
         if folder:
@@ -190,6 +199,7 @@ def _tls(values: dict[str, str], result: Imported, read_file: ReadFile) -> JsonO
             result.left_out.append(f"tls_cacertfile: {file}: {why}")
     else:
         result.left_out.append(f"tls_cacertdir: {folder} does not exist in Keystone's pods")
+
     secret = result.add_secret("ca", {"ca.crt": bundle or placeholder("the PEM certificates of the directory's CAs")})
     return {"tls": {"caBundleSecretRef": secret}}
 

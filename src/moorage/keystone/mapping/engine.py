@@ -87,6 +87,7 @@ def process(
     asserted = {name: text.split(";") for name, text in claims.items() if isinstance(text, str)}
     traces: list[RuleTrace] = []
     entries: list[JsonObject] = []
+
     try:
         for index, rule in enumerate(rules):
             trace = _trace(index, rule, asserted, search)
@@ -97,11 +98,13 @@ def process(
                 )
             if trace.matched:
                 entries += _locals(trace, rule)
+
         if not entries:
             raise _Stop("Unmatched", 401, "no rule matches these claims" if rules else "there is no rule")
         mapped = _with_entry_domains(_assemble(entries), entries) if schema_2 else _assemble(entries)
     except _Stop as stop:
         mapped = Mapped(failure=stop.failure)
+
     return replace(mapped, matched=tuple(item.index for item in traces if item.matched), rules=tuple(traces))
 
 

@@ -90,11 +90,13 @@ def match_entry(
 def _evaluate(index: int, entry: JsonObject, asserted: Values, place: int, search: Search) -> EntryTrace:
     kind = entry["type"]
     by = search if entry.get("regex", False) else None
+
     for name in _CONDITIONS:
         if entry.get(name) is not None:
             held = _matches(entry[name], asserted, by)
             matched = bool(held) == (name == "any_one_of")
             return EntryTrace(index, kind, matched, _explain(_CONDITIONS[name], held), None, asserted)
+
     for name in _FILTERS:
         if entry.get(name) is not None:
             kept = _matches(entry[name], asserted, by)
@@ -103,6 +105,7 @@ def _evaluate(index: int, entry: JsonObject, asserted: Values, place: int, searc
             left = len(set(asserted) - set(kept))
             why = f"gives {{{place}}}; the {name} removes {left} of {len(set(asserted))} values"
             return EntryTrace(index, kind, True, why, kept, asserted)
+
     return EntryTrace(index, kind, True, f"gives {{{place}}}", asserted, asserted)
 
 

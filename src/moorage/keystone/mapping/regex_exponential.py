@@ -224,8 +224,10 @@ class _Automaton:
             self._loops |= back
             self._unbounded |= back if int(most) >= UNBOUNDED else set()
             return _Fragment(body.empty if least else 1, body.first, body.last)
+
         if int(most) > MAX_COMPONENT:
             raise _NotAnalyzable(f"{most} repetitions")
+
         found = _Fragment(empty=1)
         for _ in range(int(most) - int(least)):
             found = self._choice([self._then(self._sequence(tree, flags), found), _Fragment(empty=1)])
@@ -315,6 +317,7 @@ def cyclic_components(steps: Mapping[Any, list[Any]]) -> Iterator[frozenset[Any]
     low: dict[Any, int] = {}
     stack: list[Any] = []
     held: set[Any] = set()
+
     for root in steps:
         work: list[tuple[Any, Iterator[Any]]] = [] if root in order else [(root, iter(steps[root]))]
         while work:
@@ -323,6 +326,7 @@ def cyclic_components(steps: Mapping[Any, list[Any]]) -> Iterator[frozenset[Any]
                 order[position] = low[position] = len(order)
                 stack.append(position)
                 held.add(position)
+
             for other in rest:
                 if other not in order:
                     work.append((other, iter(steps[other])))

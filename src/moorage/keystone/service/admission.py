@@ -173,12 +173,14 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
     yield from _endpoint_warnings(keystone)
     yield from _version_warnings(keystone)
     yield from validation.gateway_warnings(spec.gateway, spec.bootstrap.public_endpoint)
+
     passwords = {
         "spec.database.secretRef": spec.database.secret_ref,
         "spec.bootstrap.adminPasswordSecretRef": spec.bootstrap.admin_password_secret_ref,
     }
     yield from validation.ignored_settings("spec.uwsgi", spec.uwsgi, passwords)
     yield from validation.memory_warnings("spec", PROFILE, spec.uwsgi, spec.pods)
+
     for url in (spec.federation.trusted_dashboards if spec.federation else None) or ():
         if url.startswith("http://"):
             yield f"spec.federation.trustedDashboards: {url} receives tokens over plain http"
@@ -187,6 +189,7 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
                 "spec.federation.trustedDashboards:"
                 f" {url} is compared literally and * is not a wildcard: list each dashboard"
             )
+
     if spec.extra_config and not release_known(keystone):
         yield "spec.extraConfig: the options of this release are not known, so their names were not checked against it"
     if found := overridden_options(keystone, ConfigInputs()):
@@ -202,6 +205,7 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
             f"spec.cache.backend: {MEMORY_CACHE} is local to each worker,"
             " so a revoked token may be accepted until its cache entry expires"
         )
+
     yield from validation.policy_warnings(spec.policy_overrides)
     yield from _short_rotation(keystone, now)
 

@@ -125,6 +125,7 @@ async def _perform(ctx: ReconcileContext, state: KeystoneState, results: _Result
             results.events.append(Event("Warning", reason, message))
         case Probe():
             results.health = await observe.probe(ctx, action)
+
     return results
 
 

@@ -114,20 +114,25 @@ def sections(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str
     """Merge in rising priority: defaults, plugins, operator settings, extraConfig, policy file, trusted dashboards."""
     spec = keystone.spec
     merged: dict[str, dict[str, str | tuple[str, ...]]] = {}
+
     if facts.federation is not None:
         merged["federation"] = {"default_authorization_ttl": str(AUTHORIZATION_TTL)}
     for plugin in spec.plugins or ():
         merged.setdefault(plugin.config_section, {}).update(allowed(plugin.config or {}))
+
     for section, keys in owned(keystone, facts).items():
         merged.setdefault(section, {}).update(keys)
     merged["DEFAULT"].update(logging_options(PROFILE, _logging(keystone)))
+
     for section, keys in (spec.extra_config or {}).items():
         merged.setdefault(section, {}).update(allowed(keys))
+
     if spec.policy_overrides is not None:
         merged["oslo_policy"]["policy_file"] = CONFIG_DIR + POLICY_FILE
     if spec.federation is not None and spec.federation.trusted_dashboards:
         trusted = tuple(map(trusted_dashboard, spec.federation.trusted_dashboards))
         merged.setdefault("federation", {})["trusted_dashboard"] = trusted
+
     return merged
 
 

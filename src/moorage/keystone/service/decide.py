@@ -92,6 +92,7 @@ def identity_backends(state: KeystoneState) -> RuleResult:
     rejected = {item.name for item in state.inputs.backends if item.held is not None and not item.kept}
     if held := sorted(rejected | {item.name for item in found.held}):
         stale += f"; changes are held back for {_listed(tuple(held))}"
+
     if state.inputs.unparseable:
         message = f"Correct the backends that cannot be parsed: {_listed(state.inputs.unparseable, '; ')}"
         return Waiting("WaitingForBackends", message + (f". {waiting_for(state)}" if found.excluded else "") + stale)
@@ -99,6 +100,7 @@ def identity_backends(state: KeystoneState) -> RuleResult:
         return Waiting("WaitingForBackends", waiting_for(state) + stale)
     if why := _not_rolled_out(state):
         return Waiting("WaitingForRollout", why + stale)
+
     if not found.total and found.sidecar:
         return Waiting(
             "WaitingForRollout", "the sidecar stays and denies logins until the deleted backends are disabled"

@@ -47,15 +47,18 @@ def project_all(backends: Iterable[AttachedBackend]) -> Domains:
     ours = [item for item in everyone if item.backend.spec.type == "LDAP" and not item.terminating]
     clashes = collisions(everyone) if ours else {}
     projected = [(item, _project_one(item, clashes)) for item in ours]
+
     served = [item for item, found in projected if not isinstance(found, ExcludedBackend)]
     trust_conflicts = _trust_conflicts(served)
     served = [item for item in served if item.name not in trust_conflicts]
     trust_conflicts = {**trust_conflicts, **_verification_conflicts(served)}
     served = [item for item in served if item.name not in trust_conflicts]
     verifying = next((item.name for item in served if _verifies(item)), "")
+
     files = _Files(public=any(map(_is_public, served)))
     attached = []
     excluded = []
+
     for item, found in projected:
         if item.name in trust_conflicts:
             excluded.append(ExcludedBackend(item.name, trust_conflicts[item.name], fault=True))
@@ -75,6 +78,7 @@ def project_all(backends: Iterable[AttachedBackend]) -> Domains:
         else:
             files.add(found)
             attached.append(item.name)
+
     excluded.sort(key=lambda item: item.name)
     return Domains(
         files.whole(), tuple(sorted(attached)), tuple(excluded), len(ours), files.paths(), files.mixes_public

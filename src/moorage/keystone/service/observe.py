@@ -124,14 +124,17 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
         cache.forget(key)
         metrics.forget(key)
         return None
+
     keystone = KIND.parse(obj)
     cache.names[key] = keystone.metadata.uid
     live = _live(ctx, key)
     stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
     features = _features(ctx, keystone)
     external = await observe_features(ctx, key.namespace, features.values(), stored)
+
     inputs = await _with_holds(ctx, _inputs(ctx, keystone.resolved(referenced(external, features, "DatabaseCluster"))))
     inputs, desired = _render(ctx, inputs)
+
     state = KeystoneState(
         inputs=inputs,
         desired=desired,
@@ -144,6 +147,7 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
     )
     if _has_unfinished_work(live) or upgrade.phase(state) or old_pods.have_leftovers(state):
         state = await _with_pods(ctx, state)
+
     _measure(state)
     return state
 
@@ -181,6 +185,7 @@ def _inputs(ctx: ReconcileContext, keystone: Keystone) -> Inputs:
     policy = overrides.config_map_ref.name if overrides and overrides.config_map_ref else None
     found = ctx.cache.list(BACKEND.resource, index=BACKENDS_OF, value=f"{namespace}/{keystone.metadata.name}")
     domains = _secret(ctx, namespace, mounted(ctx.cache.get(DEPLOYMENT, keystone.key), "domains")) or {}
+
     backends = []
     unparseable = []
     for obj in found:
@@ -188,6 +193,7 @@ def _inputs(ctx: ReconcileContext, keystone: Keystone) -> Inputs:
             backends.append(_attached(ctx, obj, domains.get("data") or {}))
         except ValidationError as error:
             unparseable.append((obj, error))
+
     inputs = Inputs(
         keystone=keystone,
         database=_secret(ctx, namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
@@ -200,6 +206,7 @@ def _inputs(ctx: ReconcileContext, keystone: Keystone) -> Inputs:
         running=pods.image_of(ctx.cache.get(DEPLOYMENT, keystone.key)),
         running_config=_running_config(ctx, keystone.key),
     )
+
     for obj, problem in unparseable:
         inputs = with_unparseable(ctx, inputs, obj, problem)
     return inputs

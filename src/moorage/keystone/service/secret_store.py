@@ -52,9 +52,11 @@ def password_rotation(state: KeystoneState) -> Satisfied | Plan | Stalled:
     settings = state.keystone.spec.password_rotation
     admin = state.inputs.admin
     staged = state.child(SECRET, state.name + NEXT_PASSWORD)
+
     if settings is None or not settings.enabled:
         stale = staged is not None and state.owns(staged) and "PasswordRotation" not in state.done
         return Plan("PasswordRotation", (Remove(SECRET, staged),)) if staged and stale else NOT_APPLICABLE
+
     target = staged if _is_synced(admin) else admin
     if admin is None:
         return Stalled("PasswordNotRotatable", "the Secret in spec.bootstrap.adminPasswordSecretRef does not exist")
@@ -64,11 +66,13 @@ def password_rotation(state: KeystoneState) -> Satisfied | Plan | Stalled:
         )
     if settings.suspend:
         return Satisfied("PasswordRotationConfigured", "rotation is suspended")
+
     condition = find(state.stored, _CONDITION)
     enabled_at = condition.last_transition_time if condition and condition.reason != "RotationDisabled" else None
     rotated_at = ((target or {}).get("metadata", {}).get("annotations") or {}).get(ROTATED_AT)
     since = state.now if "PasswordRotation" in state.done else cron.moment(rotated_at) or cron.moment(enabled_at)
     due = cron.read(settings.schedule).next(since or state.now)
+
     bootstrap = find(state.stored, "BootstrapReady")
     if due <= state.now and bootstrap is not None and bootstrap.is_true:
         return Plan("PasswordRotation", (RotatePassword(target, settings.password_length),))

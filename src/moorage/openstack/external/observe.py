@@ -20,6 +20,7 @@ async def observe_features(
     desired: list[tuple[ResourceType, str]] = []
     live: dict[tuple[str, str], JsonObject] = {}
     unavailable: dict[ResourceType, str] = {}
+
     for feature in features:
         was_used = find(stored, feature.condition) is not None
         if feature.listed is None:
@@ -30,12 +31,14 @@ async def observe_features(
             with _optional_api(resource, unavailable):
                 for item in (await ctx.client.list(resource, namespace, labels=labels)).items:
                     live[resource.kind, item["metadata"]["name"]] = item
+
     for resource, name in dict.fromkeys(desired):
         key = Key(namespace, name)
         with _optional_api(resource, unavailable):
             found = ctx.cache.get(resource, key) if ctx.cache.holds(resource) else await ctx.client.get(resource, key)
             if found is not None:
                 live[resource.kind, name] = found
+
     return Observed(live, unavailable)
 
 

@@ -84,20 +84,24 @@ class Caller:
             page = await self.call("GET", path, params=params)
             if not page.get("truncated") and not _next_link(page):
                 return _items(page, collection)
+
         params.append(("limit", str(_PAGE_SIZE)))
         found: list[JsonObject] = []
         followed: set[str] = set()
         for _ in range(PAGE_LIMIT):
             page = await self.call("GET", path, params=params)
             found += _items(page, collection)
+
             link = _next_link(page)
             if not link and not page.get("truncated"):
                 return found
             if not link or link in followed:
                 break
+
             followed.add(link)
             # Only the query is used: the link names Keystone's public host, which must not receive our token.
             params = parse_qsl(urlsplit(link).query, keep_blank_values=True)
+
         raise IncompleteList(
             f"GET {path}", "Keystone truncates this list; unset list_limit or raise max_db_limit in keystone.conf"
         )
@@ -121,8 +125,10 @@ class Caller:
             self._tokens.drop(self._login, token)
             token = await self._token()
             response = await self._send(method, path, token=token, params=params, body=body, subject=subject)
+
         if _is_token_orphaned(token, path, response):
             raise Unauthorized(f"{method} {path}", "Keystone cannot find the administrator or project admin", 404)
+
         if response.status >= 400:
             raise error_of(f"{method} {path}", response.status, response.body, (*self._secrets(token), subject))
         if response.status >= 300:
@@ -133,6 +139,7 @@ class Caller:
             return {}
         if not isinstance(response.body, dict):
             raise InvalidResponse(f"{method} {path}", "the response is not a JSON object", response.status)
+
         return response.body
 
     async def _send(
@@ -148,12 +155,14 @@ class Caller:
         kind = method if token else "login"
         self.calls[kind] += 1
         self._counted(kind)
+
         target = f"{path}?{urlencode(params)}" if params else path
         headers = [("X-Auth-Token", token.text.reveal())] if token else []
         if subject:
             # Without the second header, Keystone reports a token with access rules as unknown.
             headers += [("X-Subject-Token", subject), ("OpenStack-Identity-Access-Rules", "1")]
         call = Call(method, target, headers, None if body is None else wire.dumps(body), read_only=token is None)
+
         server = self._http.server(self._login.url, self._tls)
         try:
             response = await server.send(call, TIMEOUT)
@@ -166,6 +175,7 @@ class Caller:
         except HttpError as error:
             where = host_port(server.host, server.port)
             raise _failure_type(error)(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
+
         return _Response(response.status, response.headers, _decoded(response.body))
 
     async def own_token(self) -> SecretText:

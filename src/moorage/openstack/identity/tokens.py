@@ -73,18 +73,22 @@ class Tokens:
         slot = self._slots.get(login)
         if slot is None:
             slot = self._slots[login] = _Slot()
+
         if (token := self._valid(slot)) is not None:
             return token
+
         async with slot.lock:
             if (token := self._valid(slot)) is not None:
                 return token
             if slot.refused is not None and (slot.refused[0] > self._now() or not login.retry_rejected):
                 raise slot.refused[1]
+
             try:
                 slot.token = await fetch()
             except Unauthorized as error:
                 slot.refused = (self._now() + self._refusal, error)
                 raise
+
             slot.refused = None
             self._forget_others(login)
             return slot.token

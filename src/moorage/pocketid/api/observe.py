@@ -45,14 +45,17 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
+
     api = KIND.parse(obj)
     binding = bind_instance(ctx, api)
     naming = referring_clients(ctx, binding, BY_NAMED_API, key)
     admitted = tuple(name for name in naming if admits(obj, name.partition("/")[0]))
     state = ApiState(api, binding, settings().resync, referring=admitted)
     state = with_recorded_id(state, api.status.api_id, EXTERNAL_KIND)
+
     if binding.client is None or not binding.ready:
         return state
+
     search = _search(ctx, state, binding.client)
     if api.metadata.deletion_timestamp:
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)

@@ -54,10 +54,12 @@ async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> Inst
     """Apply one plan. A refused write is recorded in the state; conflicts and transport errors propagate."""
     if isinstance(plan, SetKeyFinalizer):
         return await _set_key_finalizer(ctx, state, plan)
+
     deployed = state.deployed
     assert deployed is not None
     if isinstance(plan, RetainClaim):
         return replace(state, deployed=await _retain(ctx, deployed, plan.claim))
+
     step = _step(plan)
     try:
         return replace(state, deployed=await _perform(ctx, state, deployed, plan))
@@ -70,6 +72,7 @@ async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> Inst
         if kind not in _UNSERVED or error.details.get("kind") == "namespaces":
             raise
         refusal = Refusal(step, *_UNSERVED[kind])
+
     return replace(state, deployed=replace(deployed, refusal=refusal))
 
 

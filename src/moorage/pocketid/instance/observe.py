@@ -40,11 +40,13 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         metrics.forget(KIND.kind, key)
         prune_caches(ctx)
         return None
+
     instance = KIND.parse(obj)
     resync = settings().resync
     now = ctx.now()
     bound = dependents_of(ctx, key) if instance.metadata.deletion_timestamp else Dependents()
     keys = keys_for(ctx, obj)
+
     if instance.spec.external is not None:
         fault, lookup = await _observe_server(ctx, obj)
         size_warning = oversized_clients_warning(ctx, obj)
@@ -62,6 +64,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
             size_warning,
             issuer_warning,
         )
+
     deployed = await children(ctx, instance)
     runs = rolled_out(deployed.child(instance.spec.deployment_type, instance.metadata.name))
     fault, lookup = await _observe_server(ctx, obj) if runs else ("", None)

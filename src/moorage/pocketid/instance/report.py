@@ -43,15 +43,18 @@ def report(state: InstanceState, outcome: Outcome) -> Report:
     status = {"url": state.url or None}
     if isinstance(state.probe, Version):
         status["version"] = state.probe.text
+
     deployed = state.deployed
     if isinstance(outcome, Waiting) and outcome.reason == BLOCKED:
         return _deletion_report(state, outcome, status)
     if isinstance(outcome, Waiting) and outcome.keep and (before := _ready_before(state)) is not None:
         return Report((before,), status, deployed.events if deployed is not None else ())
+
     if deployed is not None:
         return _deployed(state, deployed, outcome, status)
     if isinstance(outcome, Done) and state.instance.metadata.deletion_timestamp:
         return Report((conditions.false(READY, "Deleting", "deletion is under way"),), status)
+
     if isinstance(outcome, Done):
         message = f"using the existing server at {state.url}{_size_warning(state)}"
         events = [Event("Normal", "ServerAttached", message)]
@@ -59,6 +62,7 @@ def report(state: InstanceState, outcome: Outcome) -> Report:
             message += f"; {state.issuer_warning}"
             events.append(Event("Warning", "IssuerMismatch", state.issuer_warning))
         return Report((conditions.true(READY, "Ready", message),), status, tuple(events))
+
     emitted = Event("Warning", outcome.reason, outcome.message)
     return Report((conditions.false(READY, outcome.reason, outcome.message),), status, (emitted,))
 
@@ -85,9 +89,11 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
     status |= _children(state, deployed)
     if inherited := inherited_settings(state, deployed):
         status["inheritedSettings"] = list(inherited)
+
     if isinstance(outcome, Done) and (state.instance.metadata.deletion_timestamp or deployed.namespace_terminating):
         message = f"deleting the deployed objects{_retention_note(state)}"
         return Report((conditions.false(READY, "Deleting", message),), status)
+
     if isinstance(outcome, Done):
         assert isinstance(state.probe, Version)
         message = f"Pocket-ID {state.probe.text} runs at {state.url}{_size_warning(state)}"
@@ -95,6 +101,7 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
             message += f"; to upgrade, back up the data and set spec.image to {deployed.image}"
         events = (*deployed.events, *_upgraded(state, state.probe), Event("Normal", "ServerDeployed", message))
         return Report((conditions.true(READY, "Ready", message),), status, events)
+
     emitted = (*deployed.events, *_upgraded(state, state.probe if isinstance(state.probe, Version) else None))
     if outcome.reason not in _QUIET:
         emitted = (*emitted, Event("Warning", outcome.reason, outcome.message))

@@ -88,6 +88,7 @@ def bind_instance(
     bound = resource.status.instance
     namespace = resource.metadata.namespace
     deleting = bool(resource.metadata.deletion_timestamp)
+
     # Only a client can exist in Pocket-ID before its status names the instance.
     may_be_unrecorded = bound is None and bool(instances) and isinstance(resource, PocketIDOIDCClient)
     if deleting and not may_be_unrecorded:
@@ -101,8 +102,10 @@ def bind_instance(
             return InstanceBinding(instances, selection_error=selection.why + hint)
         obj = selection.instance
         previous = selection.left
+
     if obj is None:
         return InstanceBinding(instances)
+
     info = instance_info(obj)
     client = build_client(ctx, obj)
     # A terminating instance still serves deletions.

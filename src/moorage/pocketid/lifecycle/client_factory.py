@@ -240,6 +240,7 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
     info = instance_info(instance)
     if not info.url:
         return ClientUnavailable("the address of the server is not known yet")
+
     source, name = key_source(instance)
     secret = ctx.cache.get(SECRETS, source)
     if secret is None:
@@ -247,10 +248,12 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
     api_key = data_text(secret, name)
     if not api_key:
         return ClientUnavailable(f"the API key under key {name} of Secret {source} is missing, empty or not UTF-8 text")
+
     certificate = _certificate(ctx, instance)
     own = _serves_tls(instance)
     if own and certificate is None:
         return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")
+
     server = Server(info.url, SecretText(api_key), certificate, own)
     return PocketID(ctx.http.calls, server, metrics.record_request, server_cache(ctx, info.url).scale)
 

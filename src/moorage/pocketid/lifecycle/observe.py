@@ -150,19 +150,24 @@ async def observe_deletion(
     if state.known_id is not None and not other_owners(ctx, state, external, state.known_id):
         waiting = other_owners(ctx, state, replace(external, field=AWAITED), state.known_id)
         return replace(state, conflict=f"{external.kind.kind} {key_of(waiting[0])}") if waiting else state
+
     if not may_be_unfinished(state):
         return state
+
     search.listing.expire()
     state = await find(ctx, state, search)
     existing = state.found
     if existing is None:
         return state
+
     conflict = conflict_message(ctx, state, external)
     if is_ours(state) and not conflict:
         return replace(state, known_id=existing.id)
+
     state = replace(state, found=None)
     if conflict or not state.binding.trusted:
         return state
+
     message = (
         f"{external.noun} {getattr(existing, external.name_attribute)!r} (id {existing.id}) may belong to this"
         " resource, but the status has no id, so it was kept; delete it manually if it is not needed"

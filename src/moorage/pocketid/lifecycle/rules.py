@@ -45,14 +45,17 @@ def first_untried_plan(rules: Sequence[Rule[StateT, PlanT]], state: StateT) -> P
             continue
         if isinstance(result, Finalized | Outcome):
             return blocked or result
+
         failure = next((item for plan, item in state.failed if plan == result), None)
         if failure is None and result in state.tried:
             failure = RequestFailure(WRITE_NOT_APPLIED, after=state.resync)
         if failure is None:
             return result
+
         blocked = blocked or outcome_of(reason_of(result), failure)
         if failure.stops:
             return blocked
+
     return blocked or Done(after=state.resync)
 
 

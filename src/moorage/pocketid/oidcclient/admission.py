@@ -56,9 +56,11 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     for field, urls in (("callbackUrls", spec.callback_urls), ("logoutCallbackUrls", spec.logout_callback_urls)):
         for index, url in enumerate(urls or ()):
             yield from _callback(f"spec.{field}[{index}]", url)
+
     for field, (text, remedy) in _fetched_urls(spec).items():
         if text is not None and _has_user(text):
             yield invalid(field, _redacted(text), f"must not contain a user name or a password{remedy}")
+
     for field, text in (("launchUrl", spec.launch_url), ("scim.endpoint", spec.scim.endpoint if spec.scim else None)):
         if text is not None and _SCRIPT.match(text):
             yield _no_script(f"spec.{field}", text)
@@ -67,6 +69,7 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
             f"spec.launchUrl: {spec.launch_url!r} has no scheme, or nothing after it: the server will refuse it;"
             " use a URL such as https://app.example.org"
         )
+
     called = {
         "backchannelLogoutUrl": spec.backchannel_logout_url,
         "scim.endpoint": spec.scim.endpoint if spec.scim else None,
@@ -189,8 +192,10 @@ def keys(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     fields = [(info.alias, getattr(chosen, name)) for name, info in SecretKeys.model_fields.items()]
     taken = [(f".{field}", name) for field, name in fields]
     yield from duplicates("spec.secret.keys", taken, "is the name of")
+
     for field, name in fields:
         yield from (invalid(f"spec.secret.keys.{field}", name, reason) for reason in names.config_key(name))
+
     given = {name: f"secret.keys.{field}" for field, name in fields}
     for index, access in enumerate(spec.api_access or ()):
         path = f"spec.apiAccess[{index}].apiRef.name"
@@ -222,18 +227,21 @@ def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     spec = client.spec
     desired = client.spec.credentials
     name = client.secret_name
+
     if spec.client_secret_ref is not None and spec.client_secret_ref.name == name:
         detail = "is the credentials Secret of this client; the declared secret must come from another one"
         yield invalid("spec.clientSecretRef.name", name, detail)
     if desired.name is None and desired.enabled and names.dns1123_subdomain(name):
         detail = f"is not a valid Secret name once {SECRET_SUFFIX} is appended; set spec.secret.name"
         yield invalid("metadata.name", client.metadata.name, detail)
+
     for key, value in (desired.additional_labels or {}).items():
         path = f"spec.secret.additionalLabels[{key}]"
         yield from (invalid(path, value, reason) for reason in (*names.qualified_name(key), *names.label_value(value)))
     for key, value in (desired.additional_annotations or {}).items():
         path = f"spec.secret.additionalAnnotations[{key}]"
         yield from (invalid(path, value, reason) for reason in names.qualified_name(key))
+
     if (desired.additional_labels or {}).get(MANAGED_BY, OPERATOR) != OPERATOR:
         yield f"spec.secret.additionalLabels[{MANAGED_BY}]: the label stays {OPERATOR}"
 

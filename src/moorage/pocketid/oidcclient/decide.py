@@ -47,9 +47,11 @@ def decide(state: ClientState) -> Plan | Outcome | Finalized:
     if state.terminating:
         deletion = cached_result(DELETION_RULES, state) or Finalized(state.events)
         return Finalized((*deletion.events, *orphaned(state))) if isinstance(deletion, Finalized) else deletion
+
     result = cached_result(CLIENT_RULES, state)
     if result is not None:
         return result
+
     parts = list(PARTS.values())
     current = _current_part(state)
     if (plan := _next_plan(parts[current:], state)) is not None:
@@ -58,6 +60,7 @@ def decide(state: ClientState) -> Plan | Outcome | Finalized:
         return lookup
     if (plan := _next_plan(parts[:current], state)) is not None:
         return plan
+
     results = [cached_result(rules, state) for rules in parts]
     move_is_blocked = any(cached_result(rules, state) for rules in REQUIRED_FOR_MOVE)
     cleanup = None if move_is_blocked else clean_up_other_instances(state)

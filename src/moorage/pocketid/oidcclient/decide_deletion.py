@@ -49,6 +49,7 @@ def finalize_without_deleting(state: ClientState) -> Decision:
             " kept; delete it manually if it is not needed"
         )
         return Finalized((*state.events, Event("Warning", "ClientOrphaned", message)))
+
     if not id or state.gone:
         return Finalized(state.events)
     if state.held_back:
@@ -58,6 +59,7 @@ def finalize_without_deleting(state: ClientState) -> Decision:
         f"client {id}", by_policy=state.client.spec.deletion_policy == "Retain"
     ):
         return Finalized((*state.events, Event("Normal", "ClientRetained", message)))
+
     if state.instance is None and not state.binding.selection_error:
         message = f"client {id} is orphaned: its PocketIDInstance is gone"
         return Finalized((*state.events, Event("Warning", "ClientOrphaned", message)))

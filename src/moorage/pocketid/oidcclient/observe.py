@@ -35,21 +35,26 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     if obj is None:
         metrics.forget(key)
         return None
+
     client = KIND.parse(obj)
     binding = bind_instance(ctx, client)
     state = ClientState(client, settings(), ctx.now(), binding, annotations=client.metadata.annotations)
+
     instance = binding.info
     remote = binding.client
     if instance is not None and instance.ready:
         state = replace(
             state, unsupported=server_cache(ctx, instance.url).unsupported_features(instance.version, state.now)
         )
+
     state = with_claims(ctx, state, obj)
     state = replace(state, groups=listing_groups(ctx, state))
+
     if state.terminating or state.held_back or remote is None or instance is None or not instance.ready:
         return state
     if client.spec.is_path_traversal or excess(client.spec):
         return state
+
     state = await with_references(ctx, state)
     return await _observe_server(ctx, state, remote)
 
@@ -61,24 +66,29 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
         refused_logos=frozenset(url for url, until in cache.refused.items() if until > state.now),
         groups=await groups_of(ctx, state, cache),
     )
+
     lookup = await find_client(state, remote, cache)
     state = replace(state, lookup=lookup, list_age=cache.clients.age(remote.reader, state.now))
     if isinstance(lookup, Unknown) and lookup.after is None and state.instance is not None:
         # The instance polls an unreachable server for all clients. Its recovery enqueues them again.
         ctx.enqueue(INSTANCE.resource, state.instance.key)
+
     if (found := state.found) is None:
         return state
     if (owner := state.claimed(found.id)) is not None:
         return replace(state, conflict=owner, held_back=True)
+
     if was_replaced(state):
         if not state.is_unproven:
             EXTERNAL_DELETIONS.labels(KIND.kind).inc()
         state = replace(state, replaced=True)
     if denial_reason(state):
         return state
+
     _reserve_until_recorded(state, found, cache)
     if state.groups.desired_for(found) not in (None, found.group_ids):
         state = replace(state, groups=await groups_of(ctx, state, cache, fresh=True))  # a write follows
+
     state = await with_features(ctx, state, remote, cache)
     state = replace(state, last_pushed=cache.pushed.get(state.client.metadata.uid, ""))
     return with_secrets(state, found, cache.clock(remote, state.now))

@@ -88,6 +88,7 @@ def _ready(state: ClientState, outcome: Outcome) -> Condition:
 def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
     events = list(state.events)
     found = state.found
+
     if found is not None and state.replaced and not state.is_unproven:
         message = f"client {found.id} was deleted in Pocket-ID, and another client was created with the same id"
         events.append(Event("Warning", "ClientLost", message))
@@ -96,11 +97,13 @@ def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
     if state.conflict and not state.held_back:
         message = f"PocketIDOIDCClient {state.conflict} claims the same client and is held back"
         events.append(Event("Warning", "Conflict", message))
+
     events += _deferred(state)
     events += orphaned(state)
     events += _retained_events(state)
     if not ready.is_true and ready.reason in EVENTS:
         events.append(Event("Warning", ready.reason, ready.message))
+
     return tuple(events)
 
 

@@ -74,6 +74,7 @@ class Listing(Generic[T]):
     async def _fetch(self, reader: str, fetch: Callable[[], Awaitable[Iterable[T]]], now: datetime) -> None:
         self._noted, expiries = {}, self._expiries
         self._failures = {who: failure for who, failure in self._failures.items() if now < failure[1]}
+
         try:
             found = {item.id: item for item in await fetch()}
         except PocketIDError as error:
@@ -84,11 +85,13 @@ class Listing(Generic[T]):
         finally:
             noted = self._noted or {}
             self._noted = None
+
         self._items = {}
         self._named = {}
         self._fetched = {who: then for who, then in self._fetched.items() if now - then < READER_TTL}
         if expiries == self._expiries:  # otherwise the response may predate a write with an unknown result
             self._fetched[reader] = now
+
         for id, item in {**found, **noted}.items():
             self._put(id, item)
 

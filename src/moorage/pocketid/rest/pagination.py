@@ -97,12 +97,14 @@ async def _read_pages(
     totals: set[int] = set()
     largest = 0
     size = caller.scale.size(listing.path)
+
     for number in range(1, PAGE_LIMIT + 1):
         page = await caller.request(listing.page(number, size))
         largest = max(largest, page.weight)
         response = object_of(f"GET {listing.path}", page.body)
         rows.add([read(item) for item in list_of(f"GET {listing.path}", response.get("data"))], page.weight)
         caller.scale.measure(listing.name, rows.weight)
+
         pagination = object_of(f"GET {listing.path}", response.get("pagination"))
         totals.add(_count(listing, pagination, "totalItems"))
         current = _count(listing, pagination, "currentPage")
@@ -112,6 +114,7 @@ async def _read_pages(
             return tuple(rows.found), totals == {len(rows.found)} and current == number
         if current != number:
             return tuple(rows.found), False
+
     raise InvalidResponse(f"GET {listing.path}", f"the list does not end after {PAGE_LIMIT} pages")
 
 

@@ -59,16 +59,19 @@ def find_conflict(
     instance = home_instance(obj, instances)
     if instance is None:
         return None
+
     conflicts = []
     for item in others:
         if item["metadata"].get("uid") == mine or is_terminating(item):
             continue
+
         has = has_client(item, instance, instances)
         shared = _ids(obj) & _ids(item)
         for there in _instances_of(item, instances):
             counts = accepts_claims_from(instance, there) and (has or there is instance or is_ready(there))
             if counts and same_server(instance, there, *shared):
                 conflicts.append((_rank(item, there, has=has), key_of(item)))
+
     first = min(conflicts, default=None)
     return None if first is None else ClientConflict(first[1], first[0] < _rank(obj, instance, has=bool(_known(obj))))
 

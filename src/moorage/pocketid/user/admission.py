@@ -33,6 +33,7 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
     source = user.spec.user_info_secret_ref
     if source is not None and source.name == data:
         yield invalid("spec.userInfoSecretRef.name", data, "is the Secret that is written for this user")
+
     taken: dict[tuple[str, str], str] = {}
     for index, key in enumerate(user.spec.api_keys or ()):
         path = f"spec.apiKeys[{index}]"
@@ -42,6 +43,7 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
             yield invalid(
                 f"{path}.name", key.name, f"results in {name}, which is not a valid Secret name; set secretRef"
             )
+
         at = f"{path}.secretRef" if ref else f"{path}.name"
         if name == data:
             yield invalid(at, name, "is the Secret that is written for the user's data")

@@ -47,9 +47,11 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
             return replace(state, data=await ctx.ensure(SECRETS, state.desired_data()))
         case WriteKeys():
             return await _try_to_write_keys(ctx, state, plan)
+
     client = state.binding.client
     assert client is not None, "decide plans nothing without a client"
     users = server_cache(ctx, client.url).users
+
     match plan:
         case Create():
             return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, state, client, plan))
@@ -84,6 +86,7 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
             return await _delete_key(state, client, user, id)
         case Delete(id):
             return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_user)
+
     raise AssertionError(f"no such plan: {plan!r}")
 
 
@@ -203,11 +206,13 @@ async def _write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) 
 def _with_declared_keys(state: UserState, key_secret: KeySecret) -> KeySecret:
     held: list[StoredKey] = []
     data = dict(key_secret.data)
+
     for key in state.resource.spec.api_keys or ():
         secret, entry = token_location(state.resource, key)
         before = next((item for item in key_secret.held if (item.name, item.entry) == (key.name, entry)), None)
         if secret != key_secret.secret:
             continue
+
         former = tuple(id for id in (before.former if before else ()) if id not in state.dropped)
         if key.name in state.created_keys:
             result = state.created_keys[key.name]
@@ -227,4 +232,5 @@ def _with_declared_keys(state: UserState, key_secret: KeySecret) -> KeySecret:
             )
         elif before is not None:
             held.append(replace(before, former=former))
+
     return replace(key_secret, held=tuple(held), data=data)

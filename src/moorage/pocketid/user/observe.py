@@ -50,15 +50,19 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
+
     state = _observe_cluster(ctx, obj)
     if state.pending_mark or state.stray_keys or state.due_keys:
         state = _observe_cluster(ctx, await _refreshed(ctx, state))
+
     client = state.binding.client
     if client is None or not state.binding.ready:
         return state
+
     if state.resource.metadata.deletion_timestamp:
         search = _search(ctx, client, lambda user: user.id == state.desired_id)
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
+
     if state.values is None and state.known_id is None:
         return state
     return await _observe_server(ctx, state, client)
@@ -125,10 +129,12 @@ def _with_secrets(ctx: ReconcileContext, state: UserState) -> UserState:
     user = state.resource
     values = _values(ctx, user)
     state = replace(state, values=values) if isinstance(values, Values) else replace(state, fault=values)
+
     data = ctx.cache.get(SECRETS, Key(user.key.namespace, f"{user.metadata.name}{DATA_SUFFIX}"))
     key_secrets = {
         item["metadata"]["name"]: parse_key_secret(item, foreign=False) for item in _owned_key_secrets(ctx, user)
     }
+
     supplied = set()
     for key in user.spec.api_keys or ():
         name = token_location(user, key)[0]
@@ -143,6 +149,7 @@ def _with_secrets(ctx: ReconcileContext, state: UserState) -> UserState:
                 key_secrets[name] = with_inherited_keys(
                     user, parse_key_secret(live, foreign=not controlled_by(live, user.metadata.uid))
                 )
+
     foreign = [name for name, key_secret in sorted(key_secrets.items()) if key_secret.foreign]
     if data is not None and not controlled_by(data, user.metadata.uid):
         foreign.append(data["metadata"]["name"])
@@ -171,6 +178,7 @@ def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
             return f"spec.userInfoSecretRef: Secret {spec.user_info_secret_ref.name} does not exist"
         if reason := protected_secret_error(ctx, info):
             return f"spec.userInfoSecretRef: {reason}"
+
     found: dict[str, str | None] = {}
     given = (spec.username, spec.first_name, spec.last_name, spec.email, spec.display_name)
     for name, value in zip(_WIRE, given, strict=True):
@@ -180,6 +188,7 @@ def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
         found[name], reason = _value(ctx, user, value)
         if reason:
             return f"spec.{name}: {reason}"
+
     username, first, last, email, display = (found[name] for name in _WIRE)
     return Values(username or user.metadata.name, first, last, email, display)
 

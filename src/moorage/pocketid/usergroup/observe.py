@@ -125,6 +125,7 @@ def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
 async def _with_members(ctx: ReconcileContext, state: GroupState, client: PocketID) -> GroupState:
     declared = state.resource.spec.users
     assert declared is not None
+
     found: set[str] = set()
     missing: list[str] = []
     try:
@@ -136,6 +137,7 @@ async def _with_members(ctx: ReconcileContext, state: GroupState, client: Pocket
                 missing.append(f"Pocket-ID has no user named {name!r}")
             else:
                 found.add(user.id)
+
         ids, without = _referred(ctx, state)
         missing += without
         for id in (*(declared.user_ids or ()), *ids):
@@ -145,6 +147,7 @@ async def _with_members(ctx: ReconcileContext, state: GroupState, client: Pocket
                 missing.append(f"Pocket-ID has no user with id {id}")
     except PocketIDError as error:
         return replace(state, lookup_failure=failure_of(error))
+
     return replace(state, members=frozenset(found), missing=tuple(missing), unresolved_refs=bool(without))
 
 
@@ -171,11 +174,13 @@ def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list
     wrong = []
     binding = state.binding.instance
     declared = state.resource.spec.users
+
     for ref in (declared.user_refs if declared else None) or ():
         key = key_in(ref, state.resource.metadata.namespace)
         obj = ctx.cache.get(USER.resource, key)
         status = (obj or {}).get("status") or {}
         where = status.get("instance") or {}
+
         if obj is None:
             wrong.append(f"PocketIDUser {key} {ctx.cache.absence(USER.resource, key)}")
         elif not status.get("userID"):
@@ -184,4 +189,5 @@ def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list
             wrong.append(f"PocketIDUser {key} belongs to another PocketIDInstance")
         else:
             ids.append(status["userID"])
+
     return ids, wrong

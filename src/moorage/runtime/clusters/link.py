@@ -92,6 +92,7 @@ class Link:
         home = self._management.ctx
         lost = asyncio.Event()
         own_groups = self._management.own_groups
+
         async with contextlib.AsyncExitStack() as stack:
             client = TargetClient(
                 connection, home.client, own_groups=own_groups, may_own=self._management.may_own, lost=lost.set
@@ -99,6 +100,7 @@ class Link:
             await stack.enter_async_context(client)
             http = ProxiedHttp(connection, home.leading)
             stack.push_async_callback(http.close)
+
             reflectors = self._reflectors(client)
             async with asyncio.timeout(_SYNC_TIMEOUT):
                 for rt in reflectors:
@@ -107,11 +109,14 @@ class Link:
                     name = f"{self.cluster}-{rt.plural}"
                     await stack.enter_async_context(background(restarting(reflector.run), name))
                 await first_of(lost.wait(), _synced(*reflectors.values()))
+
             if lost.is_set():
                 return
+
             fenced = client.fenced(home.client.check_write, home.client.time_left)
             cache = self._caches(reflectors)
             self._set(replace(home, client=fenced, cache=cache, cluster=self.cluster, proxy=http))
+
             await lost.wait()
             self._set(Unavailable())
 

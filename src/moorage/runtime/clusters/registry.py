@@ -113,14 +113,17 @@ class Clusters:
     def _update(self, place: tuple[str, str]) -> None:
         """Connect, reconnect or disconnect, as the registration says."""
         (cluster, namespace), target = place, self._targets[place]
+
         if self._registrations is None:
             self._registrations = Reflector(
                 self._ctx.client, SECRETS, namespace=self._namespace, labels=f"{LABEL}=true"
             )
             self._supervise(partial(self._watch, self._registrations), "cluster-registrations")
+
         if not self._registrations.synced.is_set():
             target.refusal = self._unreadable
             return
+
         key = Key(self._namespace, cluster)
         try:
             kubeconfig = kubeconfig_for(namespace, key, self._registrations.get(key))
@@ -131,6 +134,7 @@ class Clusters:
             _disconnect(target)
             target.refusal = Unavailable(str(error))
             return
+
         _disconnect(target)
         target.kubeconfig, target.link = kubeconfig, Link(self._management, cluster, namespace, self._link_changed)
         target.task = self._supervise(partial(target.link.run, connection), f"cluster-{cluster}")

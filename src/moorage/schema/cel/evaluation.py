@@ -93,9 +93,11 @@ def _run_rules(node: Node, place: _Location, traversal: _Traversal) -> None:
         old = aligned(node, place.old, place.value)
         bindings["oldSelf"] = bindings["old__"] = view(node, old, resource=place.resource)
     bound = Bindings(bindings)
+
     for rule in compiled_rules(node, resource=place.resource):
         if rule.needs_old and "oldSelf" not in bindings:
             continue
+
         error = _run(rule, node, place, bound, traversal)
         if traversal.stopped:
             return

@@ -79,6 +79,7 @@ def _compile(node: Node, rule: JsonObject, resource: bool) -> CompiledRule:
     message = str(rule.get("message") or "").strip()
     uses_old = names_old(text)
     optional = bool(rule.get("optionalOldSelf"))
+
     with_old = without_old = message_program = message_without_old = None
     problem = ""
     try:
@@ -94,6 +95,7 @@ def _compile(node: Node, rule: JsonObject, resource: bool) -> CompiledRule:
                 message_without_old = _program(typed, old=False, optional=optional)
     except CelError as error:
         problem = f"compilation failed: {error}"
+
     return CompiledRule(
         text=text,
         label=message or text,

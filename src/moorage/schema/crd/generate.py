@@ -123,6 +123,7 @@ def _plain(value: Any) -> Any:
 def _annotation_schema(annotation: Any) -> JsonObject:
     if get_origin(annotation) is typing.Annotated:
         return _item_schema(*get_args(annotation))
+
     annotation = _unwrap(annotation)
     if annotation in _SCALARS:
         return dict(_SCALARS[annotation])
@@ -132,6 +133,7 @@ def _annotation_schema(annotation: Any) -> JsonObject:
         return {"x-kubernetes-int-or-string": True}
     if annotation is Any:
         return {"x-kubernetes-preserve-unknown-fields": True}
+
     origin = get_origin(annotation)
     args = get_args(annotation)
     if origin is typing.Union and str in args and all(item in (str, bool) or _is_model(item) for item in args):
@@ -142,6 +144,7 @@ def _annotation_schema(annotation: Any) -> JsonObject:
         return {"type": "array", "items": _annotation_schema(args[0])}
     if origin is dict:
         return _map_schema(args[1])
+
     raise TypeError(f"{annotation!r} has no form in a CRD")
 
 

@@ -140,6 +140,7 @@ def _extension_errors(at: _At) -> Iterator[FieldError]:
         yield invalid(f"{at.path}.x-kubernetes-preserve-unknown-fields", True, text)
     if schema.get("x-kubernetes-embedded-resource"):
         yield from _embedded_errors(at, preserve=bool(preserve))
+
     map_type = schema.get("x-kubernetes-map-type")
     if map_type:
         if schema.get("type") != "object":
@@ -165,10 +166,12 @@ def _list_errors(at: _At) -> Iterator[FieldError]:
     schema = at.schema
     list_type = schema.get("x-kubernetes-list-type")
     keys = schema.get("x-kubernetes-list-map-keys")
+
     if keys and list_type != "map":
         at_type = f"{at.path}.x-kubernetes-list-type"
         text = "must be map if x-kubernetes-list-map-keys is non-empty"
         yield invalid(at_type, list_type, text) if list_type else required(at_type, text)
+
     if not list_type:
         return
     if schema.get("type") != "array":
@@ -199,6 +202,7 @@ def _set_errors(at: _At) -> Iterator[FieldError]:
 def _list_map_errors(at: _At, keys: list[str]) -> Iterator[FieldError]:
     at_keys = f"{at.path}.x-kubernetes-list-map-keys"
     items = at.schema.get("items")
+
     if not keys:
         yield required(at_keys, "must not be empty if x-kubernetes-list-type is map")
     if not isinstance(items, dict):
@@ -207,6 +211,7 @@ def _list_map_errors(at: _At, keys: list[str]) -> Iterator[FieldError]:
         text = "must be object if parent array's x-kubernetes-list-type is map"
         yield invalid(f"{at.path}.items.type", items.get("type", ""), text)
         return
+
     if len(set(keys)) != len(keys):
         yield invalid(at_keys, keys, "must not contain duplicate entries")
     properties = items.get("properties") or {}

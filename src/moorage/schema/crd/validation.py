@@ -35,6 +35,7 @@ def validate_crd(crd: JsonObject) -> list[FieldError]:
     spec = crd.get("spec") or {}
     names = spec.get("names") or {}
     errors = [*_group_errors(crd, spec, names), *_name_errors(names)]
+
     versions = spec.get("versions") or []
     if len({version.get("name") for version in versions}) < len(versions):
         return [
@@ -44,10 +45,12 @@ def validate_crd(crd: JsonObject) -> list[FieldError]:
     if len(versions) > 1:
         text = "Moorage serves one version of each custom resource: several versions need conversion; declare one"
         return [*errors, forbidden("spec.versions", text)]
+
     if not any(version.get("storage") for version in versions):
         text = "must have exactly one version marked as storage version"
         errors.append(invalid("spec.versions", _display_value(spec.get("versions")), text))
         errors.append(invalid("status.storedVersions", None, "must have at least one stored version"))
+
     for version in versions:
         errors += _version_errors(version)
     return errors
@@ -75,17 +78,20 @@ def _group_errors(crd: JsonObject, spec: JsonObject, names: JsonObject) -> Itera
     group = spec.get("group") or ""
     if name != f"{names.get('plural', '')}.{group}":
         yield invalid("metadata.name", name, 'must be spec.names.plural+"."+spec.group')
+
     if not group:
         yield required("spec.group")
     elif problems := dns1123_subdomain(group):
         yield invalid("spec.group", group, ",".join(problems))
     elif "." not in group:
         yield invalid("spec.group", group, "should be a domain with at least one dot")
+
     scope = spec.get("scope")
     if not scope:
         yield required("spec.scope")
     elif scope not in ("Cluster", "Namespaced"):
         yield not_supported("spec.scope", scope, ("Cluster", "Namespaced"))
+
     if spec.get("preserveUnknownFields"):
         text = "cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead"
         yield invalid("spec.preserveUnknownFields", True, text)

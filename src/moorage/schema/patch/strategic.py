@@ -66,12 +66,14 @@ def _merge_map(node: TypeNode, old: JsonObject, patch: JsonObject) -> JsonObject
     if directive not in (None, "replace"):
         shown = " ".join(f"{name}:{value}" for name, value in sorted(patch.items()))
         raise PatchError(422, "Invalid", f"unknown patch type: {directive} in map: map[{shown}]")
+
     result = {} if directive == "replace" else dict(old)
     if _RETAIN in patch:
         result = {name: value for name, value in result.items() if name in patch[_RETAIN]}
     for name, value in patch.items():
         if not name.startswith("$"):
             _merge_field(node, result, name, value, patch)
+
     for name in patch:
         if (
             name.startswith((_ORDER, _DELETE_ITEMS))
@@ -79,6 +81,7 @@ def _merge_map(node: TypeNode, old: JsonObject, patch: JsonObject) -> JsonObject
             and field in result
         ):
             _merge_field(node, result, field, [], patch)
+
     return result
 
 

@@ -27,6 +27,7 @@ from .users import find_user
 async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> BackendState:
     directory = state.external
     assert directory is not None, "decide plans nothing without a lookup"
+
     match plan:
         case TryConfig():
             return replace(state, external=await try_config(state, identity, directory))

@@ -134,12 +134,15 @@ async def _read(
     if record.recorded(state).writing:
         trial = await identity.domain_named(trial_domain_name(state))
         directory = replace(directory, trial_domain=trial.id if trial else "")
+
     if not directory.domain or state.keystone is None:
         return directory
     if state.keystone.domain_config == "API" or state.adopts:
         directory = _merged(state, replace(directory, stored=await identity.directory.config(directory.domain)))
+
     if not _should_query(state, directory):
         return directory
+
     known = caches_of(ctx).directory_users
     key = state.backend.key
     probed = state.directory.user if state.directory else ""
@@ -148,6 +151,7 @@ async def _read(
     lookup = await find_user(identity, directory.domain, probed or known.get(key, ""), may_list=may_list)
     if lookup.found and not probed:
         known[key] = lookup.detail
+
     if (lookup.found or lookup.groups_failed) and probed and state.awaits_first_file:
         users = await identity.directory.users(directory.domain, probed)
         directory = replace(directory, user_ids=tuple(user.id for user in users))

@@ -151,12 +151,15 @@ def try_backend(spec: Spec, claims: Mapping[str, Any], search: Search = unlimite
         values, notes = _native(spec, claims)
     else:
         values, notes = _attributes(spec.saml, claims) if spec.saml else _claims(claims)
+
     attribute, identity = _identity(spec)
     if attribute not in values:
         values[attribute] = identity
         notes.append(f"{attribute} was not given: taken to be {identity}")
+
     rules = rules_of(spec)
     mapped = login(rules, values, search, schema_2=needs_schema_2(rules))
+
     audience = values.get(native_claims.AUDIENCE if external else f"{OIDC}AUD")
     if spec.oidc and audience is not None and set(audience.split(";")).isdisjoint(spec.oidc.audiences):
         sentence = f"aud is {audience!r}, and {server_of(spec)} requires {' or '.join(map(repr, spec.oidc.audiences))}"
@@ -166,6 +169,7 @@ def try_backend(spec: Spec, claims: Mapping[str, Any], search: Search = unlimite
             f"{attribute} is {values[attribute]!r}, the backend's provider is {identity!r}; the remote id must be equal"
         )
         mapped = replace(mapped, failure=Failure("OtherProvider", 403, sentence))
+
     return Trial(mapped, values, tuple(notes), spec.domain.name)
 
 
@@ -198,6 +202,7 @@ def _attributes(saml: Saml, claims: Mapping[str, Any]) -> tuple[dict[str, str], 
     aliases = {source: name for name, source in (saml.attribute_aliases or {}).items()}
     forwarded = {f"{MELLON}{name.upper()}" for name in saml.forwarded}
     known = forwarded | {f"{MELLON}IDP", f"{MELLON}NAME_ID", saml.remote_id_attribute}
+
     given: dict[str, Any] = {}
     notes: list[str] = []
     for name, value in claims.items():
@@ -211,6 +216,7 @@ def _attributes(saml: Saml, claims: Mapping[str, Any]) -> tuple[dict[str, str], 
             notes.append(f"{name}: another claim arrives as {key} already, one of them is lost")
         else:
             given[key] = value
+
     arrived = environ(given, MELLON)
     missing = sorted(key for key in forwarded if given.get(key) is None)
     notes += [*arrived.lost, *(f"{key} was not given: it arrives empty, and an empty value matches" for key in missing)]

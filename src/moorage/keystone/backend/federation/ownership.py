@@ -72,6 +72,7 @@ def ownership_conflict(state: BackendState) -> str:
     """Describe a foreign object that has one of the desired names, or return ""."""
     if (pair := desired_and_observed(state)) is None:
         return ""
+
     desired, objects = pair
     if user := objects.users.get(desired.mapping):
         return (
@@ -79,6 +80,7 @@ def ownership_conflict(state: BackendState) -> str:
             " give that protocol a mapping of its own,"
             " declare the same rules here, or set another identityProviderName"
         )
+
     provider = objects.providers.get(desired.provider)
     if provider is not None and not is_owned(state, provider):
         if provider.domain_id != state.domain_id:
@@ -87,8 +89,10 @@ def ownership_conflict(state: BackendState) -> str:
                 " delete it, or set another identityProviderName"
             )
         return f"identity provider {provider.id} was not created by this backend{ADOPTION}"
+
     if desired.mapping in objects.mappings and not owns_mapping(state, desired.provider, desired.mapping):
         return f"mapping {desired.mapping} was not created by this backend{ADOPTION}"
+
     protocol = objects.protocol(desired.provider, desired.protocol)
     if protocol is not None and not _owns_protocol(state, desired, protocol):
         fix = "; release this backend, and adopt it with a new one" if adoption_of(state.backend) else ADOPTION

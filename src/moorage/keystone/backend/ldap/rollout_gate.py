@@ -125,6 +125,7 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) 
     caches = caches_of(ctx)
     key = candidate.backend.key
     result, rejection = await _probe(ctx, caches.probes, candidate, target)
+
     hold = None
     if candidate.replaces is None:
         caches.mounted_probes.forget(key)
@@ -142,6 +143,7 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) 
             hold = await _compare(ctx, candidate, candidate.replaces, rejection) if rejection else None
     elif result == PENDING:
         hold = Hold(candidate.revision)
+
     return Verdict(result, _to_status(candidate, rejection) if rejection else None, hold)
 
 

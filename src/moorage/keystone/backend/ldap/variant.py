@@ -293,14 +293,17 @@ def enabled_flag_warnings(extra: Mapping[str, str]) -> Iterator[str]:
             "user_attribute_ignore lists enabled, so users who are disabled in the directory can log in;"
             " remove it there"
         )
+
     if "user_enabled_mask" in extra and "user_enabled_attribute" not in extra:
         yield "user_enabled_mask has no effect without user_enabled_attribute"
         return
     if extra.get("user_enabled_emulation", "").lower() in TRUE_WORDS:
         return
+
     attribute = extra.get("user_enabled_attribute", "enabled")
     default = extra.get("user_enabled_default")
     inverted = extra.get("user_enabled_invert", "").lower() in TRUE_WORDS
+
     if extra.get("user_enabled_mask", "").strip().strip("0"):
         if not _COUNT.fullmatch((default or "").strip()):
             yield (

@@ -62,6 +62,7 @@ def check(backend: KeystoneIdentityBackend, *, creating: bool) -> Iterator[Findi
     oidc = backend.spec.oidc
     if oidc is None:
         return
+
     sidecar = not backend.spec.keystone_ref.is_external
     yield from _check_text(oidc)
     yield from _check_urls(oidc, federation.server_of(backend.spec))
@@ -70,6 +71,7 @@ def check(backend: KeystoneIdentityBackend, *, creating: bool) -> Iterator[Findi
     yield from _check_discovery(oidc, creating=creating)
     yield from check_provider_name("spec.oidc", backend.metadata.name, oidc.identity_provider_name, sidecar=sidecar)
     yield from check_protocol("spec.oidc.protocolID", oidc.protocol_id, allowed="openid")
+
     if sidecar:
         yield from _check_remote_id(oidc.remote_id_attribute)
     if oidc.introspects and oidc.oauth2_introspection and oidc.oauth2_introspection.tls_verify is False:
@@ -135,11 +137,13 @@ def _check_urls(oidc: Oidc, server: str) -> Iterator[Finding]:
     for path, url in _urls(oidc):
         if not (derived and path.endswith("providerMetadataURL")):
             yield from check_url(path, url)
+
     if oidc.response_type not in federation.FLOWS:
         known = ", ".join(federation.FLOWS)
         yield (
             f"spec.oidc.responseType: mod_auth_openidc supports {known}; it uses code instead of {oidc.response_type!r}"
         )
+
     if _MULTI_TENANT.match(oidc.issuer):
         yield "spec.oidc.issuer: Microsoft Entra ID issues no token under this name; put your tenant's ID in the path"
     if "?" in oidc.issuer:
@@ -147,6 +151,7 @@ def _check_urls(oidc: Oidc, server: str) -> Iterator[Finding]:
             "spec.oidc.issuer: has a query (?), which no OpenID Connect issuer has;"
             " logins work only if the provider asserts just that"
         )
+
     if oidc.endpoints is None:
         name = "issuer" if derived else "providerMetadataURL"
         yield from check_fetched(f"spec.oidc.{name}", oidc.provider_metadata_url or oidc.issuer)

@@ -100,12 +100,14 @@ def _check_aliases(saml: Saml) -> Iterator[FieldError]:
     plain = saml.forward_attributes or ()
     headers = {name.upper() for name in plain if name not in aliases} | _OWN_HEADERS
     sources = {name for name in plain if name not in aliases} | _OWN_HEADERS
+
     for name, source in sorted(aliases.items()):
         path = f"spec.saml.attributeAliases[{escaped(name)}]"
         if not _ATTRIBUTE.fullmatch(name):
             yield invalid(path, name, "the key must match ^[A-Za-z0-9_]+$: write <plain name>: <name in the assertion>")
         elif name.upper() in headers:
             yield duplicate(path, name, "is the same request header as another attribute: letter case is ignored")
+
         if not 0 < len(source) <= _SOURCE_LIMIT:
             yield invalid(
                 path, source, f"must be the attribute's name in the assertion, of 1 to {_SOURCE_LIMIT} characters"
@@ -113,6 +115,7 @@ def _check_aliases(saml: Saml) -> Iterator[FieldError]:
         elif source in sources:
             yield duplicate(path, source, "is already forwarded under another name")
         yield from check_embedded(path, source)
+
         headers.add(name.upper())
         sources.add(source)
 
@@ -189,14 +192,17 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     saml = backend.spec.saml
     if saml is None:
         raise Skip("UnsupportedType", "spec.saml is missing")
+
     names = (*_check_attributes(saml.forward_attributes or ()), *_check_aliases(saml))
     require_safe_names(backend, (*_check_text(saml), *_check_for_kind(backend, saml), *names))
+
     base = require_public_url(backend, inputs)
     found = document(inputs)
     _check_entity(saml, found)
     pair = pair_of(backend, inputs)
     if isinstance(pair, Fault):
         raise Skip(pair.reason, pair.message, pending=pair.pending)
+
     key = federation.data_key(backend, "idp-metadata.xml")
     if backend.spec.keystone_ref.is_external:
         document_name = IDP_METADATA
@@ -206,6 +212,7 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
         document_name = key
         fragment = _directives(backend, saml, base, key)
         alone = _global_websso(backend, saml, base)
+
     part = SidecarPart(
         type="SAML",
         provider=federation.provider_name(backend),

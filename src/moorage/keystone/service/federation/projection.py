@@ -158,17 +158,20 @@ def _project_one(
         return ExcludedBackend(item.name, why, fault=True)
     if not item.domain_ready:
         return ExcludedBackend(item.name, f'domain "{item.domain}" is not ready')
+
     if not settings.image:
         why = "spec.federation.proxyImage of the Keystone is not set"
         if settings.running and may_be_enabled(item):
             why += "; the sidecar stays until the identity provider is disabled"
         return ExcludedBackend(item.name, why, reason="FederationProxyImageMissing")
+
     found = project(item.backend, item.inputs)
     if isinstance(found, Projected) and item.backend.spec.oidc and not isinstance(settings.passphrase, str):
         found = settings.passphrase or Fault(
             "PassphraseUnavailable", "the Secret of the session passphrase does not exist yet"
         )
         return ExcludedBackend(item.name, found.message, fault=settings.passphrase is not None, reason=found.reason)
+
     if isinstance(found, Fault):
         return ExcludedBackend(item.name, found.message, fault=not found.pending, reason=found.reason)
     return found

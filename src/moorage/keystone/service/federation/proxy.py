@@ -183,12 +183,14 @@ def _origin(base: PublicUrl | None) -> Iterator[str]:
     # mod_proxy removes the headers listed in Connection, which would let a client drop claims and forwarding headers.
     yield apache.directive("RequestHeader", "unset", "CONNECTION", "early")
     yield apache.directive("RequestHeader", "unset", "CONNECTION")
+
     for header in _ORIGIN:
         for name in spellings(header):
             yield apache.directive("RequestHeader", "unset", name, "early")
     for name in spellings(_FOR):
         if name != _FOR:
             yield apache.directive("RequestHeader", "unset", name, "early")
+
     # Replace this one late, because mod_auth_openidc may be configured to read the gateway's value.
     yield apache.directive("RequestHeader", "set", "X-Forwarded-For", "expr=%{REMOTE_ADDR}")
     if base is not None:

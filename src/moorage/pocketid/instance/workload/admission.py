@@ -43,6 +43,7 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     spec = instance.spec
     if spec.external is not None:
         return
+
     if problem := unsupported_image(spec.image or ""):
         yield problem
     if spec.image and _follows_every_release(spec.image):
@@ -50,6 +51,7 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
             "spec.image: the tag follows every release, so a restart can migrate the data irreversibly to an"
             " unsupported major version; name a version, such as v2.19.3"
         )
+
     yield from too_new_for(spec.image or "", spec)
     yield from _labels(spec)
     yield from _variables(spec)
@@ -57,6 +59,7 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     yield from _templates(instance)
     yield from _ignored_settings(spec)
     yield from _untyped_fields(review.object["spec"])
+
     # A path in appUrl has its own warning.
     yield from (error for error in startup_errors(instance) if error.path != "spec.appUrl")
     yield from (ldap.ADVICE[name] for name in ldap.missing_identifiers(desired_env(instance)))
@@ -107,14 +110,17 @@ def _variables(spec: Spec) -> Iterator[Finding]:
 def _volume(desired: Persistence) -> Iterator[Finding]:
     if not desired.path.startswith("/") or ":" in desired.path:
         yield invalid("spec.persistence.path", desired.path, "must be an absolute path without ':'")
+
     below = desired.sub_path or ""
     if below.startswith("/") or ".." in below.split("/"):
         yield invalid("spec.persistence.subPath", below, "must be a relative path without '..'")
+
     if not desired.access_modes:
         yield required("spec.persistence.accessModes", "a volume needs at least one")
     for index, mode in enumerate(desired.access_modes):
         if mode not in _MODES:
             yield not_supported(f"spec.persistence.accessModes[{index}]", mode, _MODES)
+
     if desired.existing_claim is not None:
         yield from (
             invalid("spec.persistence.existingClaim", desired.existing_claim, reason)
@@ -127,6 +133,7 @@ def _volume(desired: Persistence) -> Iterator[Finding]:
         for name, is_given in given.items():
             if is_given:
                 yield f"spec.persistence.{name}: has no effect when existingClaim is set"
+
     if not desired.enabled:
         yield (
             "spec.persistence.enabled: without a volume, files are lost when the pod stops, and so is the"

@@ -91,6 +91,7 @@ def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
     declared = declared_key(state, deployed)
     if isinstance(declared, str):
         return Waiting("SecretNotFound", declared, after=MISSING_INPUT_POLL)
+
     if declared is None:
         volume = deployed.child("PersistentVolumeClaim", name_of(state.instance, DATA))
         before = state.instance.status.encryption_key_secret_name is not None
@@ -106,6 +107,7 @@ def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
             "EncryptionKeyInvalid",
             f"spec.encryptionKey: the key must have at least {MIN_KEY_LENGTH} characters; give a longer one",
         )
+
     source = state.instance.spec.encryption_key.value_from if state.instance.spec.encryption_key else None
     if (ref := secret_of(source)) and is_takeover(state, deployed):
         # The existing pod read the Secret directly, so a trailing newline is part of the key that encrypted the data.
@@ -184,6 +186,7 @@ def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Create or grow the claim, or check that `existingClaim` exists. Claims are never deleted here."""
     desired = render.volume_claim(state.instance)
     claim = state.instance.spec.volume.existing_claim
+
     if desired is None:
         if not state.instance.spec.volume.enabled or claim is None:
             return None
@@ -191,12 +194,14 @@ def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
             return None
         message = f'spec.persistence.existingClaim: PersistentVolumeClaim "{claim}" does not exist; create it'
         return Waiting("VolumeClaimNotFound", message, after=MISSING_INPUT_POLL)
+
     live = deployed.child("PersistentVolumeClaim", desired["metadata"]["name"])
     if live is not None:
         if fault := _not_ours(state, live):
             return fault
         if fixed := next(_immutable_changes(desired, live), ""):
             return Stalled("VolumeFixed", fixed)
+
     return _ensure_once(deployed, "Volume", lambda: desired)
 
 

@@ -102,18 +102,22 @@ def route_name(instance: PocketIDInstance) -> str | None:
 def route(instance: PocketIDInstance, name: str) -> JsonObject:
     desired = instance.spec.route
     assert desired is not None
+
     base = child(instance, GATEWAY, "HTTPRoute")
     meta = {**base["metadata"], "name": name, "labels": {**(desired.labels or {}), **base["metadata"]["labels"]}}
     if desired.annotations:
         meta["annotations"] = {**meta.get("annotations", {}), **desired.annotations}
+
     patch, fields = merging.split(desired.template)
     default_rule = {"backendRefs": [{"name": name_of(instance), "port": PORT}]}
     spec: JsonObject = {**fields, "rules": [default_rule, *merging.items(fields, "rules")]}
     if desired.parent_refs:
         spec["parentRefs"] = list(desired.parent_refs)
+
     host = host_of(instance.spec.app_url)
     if hostnames := list(desired.hostnames or ([host] if host else ())):
         spec["hostnames"] = hostnames
+
     base = {**base, "metadata": meta}
     return _restore_identity(base, merging.merged({**base, "spec": spec}, patch, merging.PLAIN))
 

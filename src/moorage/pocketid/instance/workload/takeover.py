@@ -63,16 +63,19 @@ def _running_defaults(state: InstanceState, deployed: WorkloadState) -> Iterator
     spec = state.instance.spec
     env = _running_env(state, deployed)
     live = _workload(state, deployed)
+
     if not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
         yield "AdminPage"
     if spec.ldap is not None and not spec.ldap.soft_delete_users and env.get("LDAP_SOFT_DELETE_USERS") != "false":
         yield "LDAPSoftDelete"
+
     if live is None:
         return
     if has_implicit_proxies(spec) and env.get("TRUST_PROXY", "false") != "false":
         yield "PrivateProxies"
     if "HOST" not in env:
         yield "AllAddresses"
+
     running = live["spec"]["template"]["spec"].get("securityContext") or {}
     ours = {**dict.fromkeys(security.ID_FIELDS, security.UID), **(spec.pod_security_context or {})}
     yield from (f"{name}={running[name]}" for name in security.ID_FIELDS if running.get(name) not in (None, ours[name]))

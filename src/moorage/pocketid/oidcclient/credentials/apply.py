@@ -65,9 +65,11 @@ async def _change_server_secrets(ctx: ReconcileContext, state: ClientState, plan
     assert state.remote is not None
     assert state.found is not None
     assert state.secrets is not None
+
     remote = state.remote
     id = state.found.id
     cache = server_cache(ctx, remote.url)
+
     if isinstance(plan.step, Delete | Discard):
         await confirm_stored(ctx, state)
     try:
@@ -76,6 +78,7 @@ async def _change_server_secrets(ctx: ReconcileContext, state: ClientState, plan
     except NotFound:
         cache.clients.forget(id)
         return replace(state, lookup=Absent(lost=True), secrets=None)
+
     assert state.secrets is not None
     assert state.found is not None
     secrets = replace(state.secrets, server_now=cache.clock(remote, state.now))
@@ -94,6 +97,7 @@ def _cache_push(cache: ServerCache, state: ClientState, plan: ChangeSecrets) -> 
 async def _perform_step(state: ClientState, remote: PocketID, id: str, plan: ChangeSecrets) -> ClientState:
     secrets = state.secrets
     assert secrets is not None
+
     match plan.step:
         case Generate(trigger):
             created = await remote.create_oidc_client_secret(id)
@@ -136,14 +140,17 @@ async def _write_credentials(ctx: ReconcileContext, state: ClientState, manifest
         raise
     finally:
         ctx.cache.writing.discard((SECRETS, key))
+
     cached = ctx.cache.peek(SECRETS, key)
     if cached is None or cached["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
         ctx.enqueue(KIND.resource, state.key)  # changed concurrently
+
     before = state.secrets
     created = before.new_secret if before is not None else None
     state = replace(state, credentials=replace(state.credentials, live=result))
     if before is None:
         return state
+
     found = stored(state.client, result)
     state = replace(
         state, secrets=replace(before, stored=found.value, stored_value_edited=False), history=found.history

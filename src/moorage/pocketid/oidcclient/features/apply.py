@@ -33,6 +33,7 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
     assert state.found is not None
     remote = state.remote
     id = state.found.id
+
     match plan:
         case PushLogo():
             return await _push(ctx, state, remote, plan)
@@ -102,9 +103,11 @@ async def _grant(
     found = state.found
     assert isinstance(grants, tuple)
     assert found is not None
+
     id = found.id
     narrowed = server_cache(ctx, remote.url).narrowed
     narrowed.pop((id, plan.api_id), None)
+
     if isinstance(plan, RemoveGrant):
         with contextlib.suppress(NotFound):
             await remote.remove_api_client_grant(plan.api_id, id)
@@ -115,6 +118,7 @@ async def _grant(
         event = Event("Normal", "AccessGranted", f"granted access to API {plan.api_id}")
         if applied != plan.access:
             narrowed[id, plan.api_id] = NarrowedGrant(found.is_public, plan.access, applied, state.now + NARROWED_FOR)
+
     known = {grant.api.id: grant for grant in grants}
     before = known.get(plan.api_id) or _first_grant(state, plan.api_id)
     known[plan.api_id] = replace(before, access=applied)

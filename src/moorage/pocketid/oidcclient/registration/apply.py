@@ -60,9 +60,11 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: ClientPlan) -
         return await _set_group_finalizer(ctx, state, present=plan.present)
     if isinstance(plan, LeaveInstance | FindAtInstance):
         return await _perform_at_instance(ctx, state, plan)
+
     assert state.remote is not None, "decide plans nothing without a client"
     remote = state.remote
     cache = server_cache(ctx, state.remote.url)
+
     try:
         match plan:
             case FetchClient():
@@ -107,10 +109,12 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
     id = plan.body.get("id")
     uid = state.client.metadata.uid
     claim = state.client.spec.client_id or f"name:{state.display_name}"
+
     if (other := state.claimed(claim)) is not None:
         return replace(state, conflict=other, held_back=True)
     if lost:
         state = _lost(state, remote)
+
     cache.reserve(claim, uid, state.key)
     try:
         created = await remote.create_oidc_client(plan.body)
@@ -120,6 +124,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
         client = await fetch(remote, cache, id)
         if client.client_type == CIMD:
             raise
+
         state = replace(state, lookup=Found(client, fresh=True))
         if denial_reason(state):
             del cache.pending_owners[claim]
@@ -129,9 +134,11 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
     except PocketIDError:
         cache.pending_owners.pop(claim, None)
         raise
+
     cache.clients.note(created.client)
     cache.reserve(created.client.id, uid, state.key)
     metrics.record_operation(KIND.kind, "created")
+
     state = _record_unsupported(state, cache, plan, created.client)
     state = replace(state, created=True, lookup=Found(created.client, fresh=True, dirty=True))
     state = await with_features(ctx, state, remote, server_cache(ctx, remote.url))

@@ -71,6 +71,7 @@ async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Loo
     declared = state.client.spec.client_id
     lost = False
     move_id = state.move_record.client_id if state.move_record is not None else None
+
     for id in dict.fromkeys(item for item in (known or move_id or own_id(state), declared) if item):
         if id in listed:
             return Found(listed[id])
@@ -80,6 +81,7 @@ async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Loo
             return Found(await fetch(remote, cache, id), fresh=True)
         except NotFound:
             lost = lost or id == known
+
     if declared is not None:
         return Absent(lost)
     return await _find_by_name(state, remote, cache, lost=lost)
@@ -101,6 +103,7 @@ async def find_at_instance(
             return Absent()
         proven = not needs_proof or is_proven(state, client, home=registration is None or registration.home)
         return Found(client, fresh=True) if proven else Ambiguous((id,))
+
     assert state.instance is not None or registration is not None
     key = (
         registration.key
@@ -112,11 +115,13 @@ async def find_at_instance(
     listed = (
         await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, MAX_AGE_FOR_NAME_LOOKUP)
     ).values()
+
     derived = derived_id(state.client.metadata.uid, key)
     ours = (item for item in listed if item.id == derived or has_ownership_marker(state, item))
     at = registration.key if registration is not None else None
     if (found := next((item for item in ours if state.claimed(item.id, at) is None), None)) is not None:
         return Found(found) if found.whole else Found(await fetch(remote, cache, found.id), fresh=True)
+
     trusted = state.binding.trusted if registration is None else registration.trusted
     similar = tuple(item.id for item in listed if _matches_spec(state, item)) if trusted else ()
     return Ambiguous(similar) if similar else Absent()

@@ -34,18 +34,22 @@ def _with_other_registrations(ctx: ReconcileContext, state: ClientState, target:
     status = state.client.status
     instances = state.binding.instances
     selected = state.binding.obj
+
     recorded = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
     if status.instance is not None:
         recorded.insert(0, (status.instance, status.client_id or "", bool(status.unproven), True))
+
     registrations = []
     other_clients = {}
     for bound, id, unproven, home in recorded:
         if is_bound_to(bound, target):
             continue
+
         obj = bound_instance(bound, instances)
         info = None if obj is None else instance_info(obj)
         if info is not None and bound.url.rstrip("/") not in ("", info.url):
             info = None
+
         trusted = obj is not None and trusts(obj, state.key.namespace)
         trusted_by_target = selected is not None and trusts(selected, bound.namespace)
         needs_proof = unproven and not trusted and state.client.spec.client_id is not None
@@ -55,6 +59,7 @@ def _with_other_registrations(ctx: ReconcileContext, state: ClientState, target:
         )
         if obj is not None and not isinstance(remote := build_client(ctx, obj), ClientUnavailable):
             other_clients[registrations[-1].key] = remote
+
     return replace(state, registrations=tuple(registrations), other_clients=other_clients)
 
 
