@@ -215,9 +215,9 @@ DOMAIN_RULES: Final[tuple[Rule, ...]] = (
     keystone_api_is_ready,
     admin_password_exists,
     last_step_worked,
-    lookup_worked,
+    lookup_worked,  # before any write, because a failed lookup does not mean that the domain is missing
     adopted_domain_exists,
-    domain_is_owned,
+    domain_is_owned,  # before the domain is changed, so that a foreign one is left alone
     domain_is_current,
     domain_has_no_local_users,
     first_file_keeps_user_ids,

@@ -145,9 +145,9 @@ _PROJECTION_RULES: Final[tuple[Rule, ...]] = (
     has_no_conflicts,
     sidecar_is_declared,
     keystone_accepts_backend,
-    change_is_accepted,
+    change_is_accepted,  # before the mount is checked, so that a held change is reported with its cause
     configuration_is_mounted,
-    domain_is_known_to_the_pods,
+    domain_is_known_to_the_pods,  # before the rollout is checked, because running pods may have ignored the file
     every_replica_runs_it,
 )
 _HOLD_RULES: Final[tuple[Rule, ...]] = (identities_are_kept, declared_settings_are_usable)

@@ -142,8 +142,8 @@ RELEASE_RULES: Final[tuple[Rule, ...]] = (
     trial_domain_is_deleted,
     original_is_restored,
     assigned_roles_are_revoked,
-    unused_mapping_is_deleted,
+    unused_mapping_is_deleted,  # after the original is restored, which ends the use of this mapping
     files_are_kept,
-    providers_are_unmarked,
+    providers_are_unmarked,  # after the steps that need the marker as proof of ownership
     backend_is_released,
 )

@@ -290,10 +290,10 @@ def web_server_is_configured(state: BackendState) -> RuleResult:
 CLEANUP_RULES: Final[tuple[Rule, ...]] = (config_step_worked, trial_domain_is_deleted)
 DELIVERY_RULES: Final[tuple[Rule, ...]] = (
     keystone_was_queried,
-    config_is_adoptable,
+    config_is_adoptable,  # before any write, so that an existing configuration is not replaced
     owned_config_is_marked,
     config_is_written,
     file_is_published,
-    file_is_not_overridden,
+    file_is_not_overridden,  # before the lookup, which could succeed through another configuration
     keystone_finds_a_user,
 )

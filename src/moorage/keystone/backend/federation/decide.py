@@ -288,15 +288,15 @@ OBJECT_RULES: Final[tuple[Rule, ...]] = (
     rules_are_declared,
     remote_id_is_free,
     nothing_is_foreign,
-    intents_are_recorded,
+    intents_are_recorded,  # before anything is created, so that it is found again after a crash
     provider_exists,
     provider_is_current,
     protocol_uses_our_mapping,
     unused_mapping_is_deleted,
     adopted_provider_is_enabled,
-    enabling_is_safe,
+    enabling_is_safe,  # before the steps below, which allow logins
     earlier_providers_are_disabled,
     protocol_exists,
     provider_is_enabled,
-    earlier_objects_are_deleted,
+    earlier_objects_are_deleted,  # last, once their replacements serve logins
 )
