@@ -89,6 +89,7 @@ acceptance: .venv/.ready  ## run the slow suites, and the tests on other release
 	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
+	@$(if $(TESTS),,$(PY) -m pytest -m acceptance tests/installed)
 	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/pythons.py)
 
 record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.36 (built once), and renew the recordings
