@@ -150,7 +150,7 @@ class Api:
         return TransportError(
             f"auth_url {self.url}",
             f"cannot log in: {why}",
-            "Check the address in clouds.yaml or OS_AUTH_URL, and add /v3 if it lacks that",
+            "Check that Keystone is running, and that the address in clouds.yaml or OS_AUTH_URL ends in /v3",
         )
 
 
