@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -45,13 +46,26 @@ async def test_status_fails_if_no_kind_is_permitted() -> None:
         await states(RestrictedClient(), "n")
 
 
-@pytest.mark.parametrize("call", [["crds"], ["version"]])
-def test_write_error_on_standard_output_exits_3(call: list[str]) -> None:
+def run_with_output(command, output):
+    """Run with buffered output, which is Python's default but not that of many containers."""
+    argv = [sys.executable, "-c", "from moorage.cli import main; main()", command]
+    env = os.environ | {"PYTHONUNBUFFERED": ""}
+    return subprocess.run(argv, stdout=output, stderr=subprocess.PIPE, env=env, text=True, check=False, timeout=60)
+
+
+@pytest.mark.parametrize("command", ["crds", "version"])
+def test_a_closed_pipe_is_no_error(command):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "w") as pipe:
+        done = run_with_output(command, pipe)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.parametrize("command", ["crds", "version"])
+def test_write_error_on_standard_output_exits_3(command):
     with Path("/dev/full").open("w") as full:
-        done = subprocess.run(
-            [sys.executable, "-c", "from moorage.cli import main; main()", *call],
-            stdout=full, stderr=subprocess.PIPE, text=True, check=False, timeout=60,
-        )  # fmt: skip
+        done = run_with_output(command, full)
     assert done.stderr == "error: reading or writing failed: no space left on device\n"
     assert done.returncode == 3
 

@@ -183,14 +183,25 @@ def main() -> None:
     except KeyboardInterrupt:
         sys.exit(130)
     except BrokenPipeError:
+        _discard_unwritable_output()
         sys.stderr.close()
         sys.exit(0)
     except Exception as error:
         if _state["debug"]:
             raise
+        _discard_unwritable_output()
         sys.exit(_explain(error))
     finally:
         gc.freeze()  # skip the slow garbage collection at exit
+
+
+def _discard_unwritable_output() -> None:
+    """Python would try to write it again at exit, print that error too, and exit with 120."""
+    try:
+        if sys.stdout is not None:
+            sys.stdout.flush()
+    except OSError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def _explain(error: Exception) -> int:
