@@ -73,7 +73,7 @@ def test_up_warns_and_still_serves(bare, tmp_path):
 
 
 def test_a_kernel_without_pidfd_is_reported(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(os, "pidfd_open", Mock(side_effect=OSError(errno.ENOSYS, "missing")), raising=False)
+    monkeypatch.setattr("moorage.linux.pidfd_open", Mock(side_effect=OSError(errno.ENOSYS, "missing")))
     prerequisites.warn_about_machine(tmp_path)
     assert "system calls: pods need memfd_create, pidfd_open" in capsys.readouterr().err
 

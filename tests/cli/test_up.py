@@ -36,9 +36,11 @@ def test_port_in_use_exits_3(tmp_path: Path, moorage: Run) -> None:
         taken.listen()
         port = taken.getsockname()[1]
         done = moorage("up", "--data", tmp_path / "data", "--port", port)
-    assert (done.returncode, done.stderr) == (
-        3,
-        f"error: port {port}: is taken by another process. Choose another with --port\n",
+    assert done.returncode == 3
+    assert "Traceback" not in done.stderr
+    # A host that cannot run pods gets a warning first.
+    assert (
+        done.stderr.splitlines()[-1] == f"error: port {port}: is taken by another process. Choose another with --port"
     )
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import signal
-import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import aiohttp
 import pytest
+from tests.compatibility.archives import unpack
 from tests.compatibility.interface import RELEASES
 from tests.real import keystone
 from tests.real.process import Command
@@ -28,8 +28,7 @@ from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
 @pytest.fixture(params=[*RELEASES, *(f"{release}-backup" for release in RELEASES[1:])])  # 0.1.0 had no backups
 def data(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     release, _, backup = request.param.partition("-")
-    archive = Path(__file__).with_name(f"data-{release}.tar.xz")
-    subprocess.run(["tar", "-xpmf", archive, "--no-same-owner", "-C", tmp_path], check=True)
+    unpack(f"data-{release}.tar.xz", tmp_path)
     if backup:
         restore_backup(tmp_path / "backup.tar.gz", tmp_path / "restored")
     return tmp_path / ("restored" if backup else "data")

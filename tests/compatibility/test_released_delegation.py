@@ -2,11 +2,10 @@
 
 import gzip
 import json
-import subprocess
-from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from tests.compatibility.archives import unpack
 from tests.compatibility.interface import RELEASES
 from tests.delegation.harness import configure, running_service, spiffe_id
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
@@ -23,8 +22,7 @@ from moorage.delegation.store.opening import open_store
 
 @pytest.fixture(params=RELEASES[1:])  # 0.1.0 had no delegation service
 def directory(request, tmp_path):
-    archive = Path(__file__).with_name(f"delegation-{request.param}.tar.xz")
-    subprocess.run(["tar", "-xpmf", archive, "--no-same-owner", "-C", tmp_path], check=True)
+    unpack(f"delegation-{request.param}.tar.xz", tmp_path)
     directory = tmp_path / "service"
     released = (directory / "delegation.conf").read_bytes()
     configure(directory, STATIC_CLOUD.url)  # issues certificates that are valid today

@@ -9,7 +9,7 @@ from dataclasses import asdict
 import pytest
 from tests.conformance.compare import compare, recorded
 from tests.conformance.conftest import PLAYED, PROPERTY
-from tests.conformance.play import Target, transcript
+from tests.conformance.play import KUBECTL, Target, transcript
 from tests.conformance.scenario import Case, areas
 
 CASES = [case for area in areas() for case in area.cases]
@@ -20,6 +20,9 @@ def test_embedded_server_responds_as_recorded(
     case: Case, ours: Target, record_property: Callable[[str, object], None]
 ) -> None:
     """Only the differences in accepted.yaml are allowed."""
+    if any("kubectl" in step.options for step in case.steps) and not KUBECTL.exists():
+        pytest.skip("kubectl is not on this machine")
+
     expected = recorded(case)
     assert expected, f"{case.id} has never been recorded; run `make record`"
     found = compare(case, expected, transcript(case, ours))

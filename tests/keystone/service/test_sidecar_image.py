@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 
+import pytest
 from tests.e2e.federation.sidecar import RECIPE
 
 from moorage.node.images.recipe import load
@@ -23,6 +24,7 @@ class _VersionInfo(ctypes.Structure):
     )  # fmt: skip
 
 
+@pytest.mark.e2e  # needs Debian's libcurl
 def test_public_cas_are_hidden_only_from_mod_auth_mellon() -> None:
     """OpenSSL's default CA file is empty. mod_auth_openidc uses libcurl, which has its own."""
     assert load(RECIPE).file.environment["SSL_CERT_FILE"] == "/dev/null"
