@@ -1,5 +1,6 @@
 """A real Keystone prepared for the delegation service, and shortcuts for administering it."""
 
+import time
 import uuid
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -10,6 +11,7 @@ import requests
 from tests.real.keystone import PASSWORD, keystone
 
 SYSTEM = {"system": {"all": True}}
+RENEW_AFTER = 30 * 60
 KEYSTONE_CONF = "[auth]\nmethods = password,token,application_credential,ec2credential\n"
 
 
@@ -59,15 +61,28 @@ class Cloud:
 
     def __init__(self, server):
         self.server, self.url = server, server.url
-        admin = {"user": {"name": "admin", "domain": {"id": "default"}, "password": PASSWORD}}
-        self.admin_token = self.login("password", admin, {"project": {"name": "admin", "domain": {"id": "default"}}})
-        self.system_token = self.login("password", admin, SYSTEM)
+        self._log_in_as_admin()
         for name in ("delegation_reader", "operator"):
             self.create("role", name=name)
         self.roles = {role["name"]: role["id"] for role in self.call("GET", "/roles")["roles"]}
         project_id = self.create("project", name="service")
         self.account = self.user("service", "delegation_reader", name="delegation", project_id=project_id)
         self.services = {type: self.create("service", type=type) for type in ("image", "compute", "volumev3")}
+
+    def _log_in_as_admin(self):
+        admin = {"user": {"name": "admin", "domain": {"id": "default"}, "password": PASSWORD}}
+        self.admin_token = self.login("password", admin, {"project": {"name": "admin", "domain": {"id": "default"}}})
+        self.system_token = self.login("password", admin, SYSTEM)
+        self._logged_in_at = time.monotonic()
+
+    def renew_old_tokens(self):
+        """Keystone's tokens last one hour, and a test session can take longer."""
+        if time.monotonic() - self._logged_in_at < RENEW_AFTER:
+            return
+
+        self._log_in_as_admin()
+        for user in (self.account, self.alice, self.bob):
+            user.token = user.login(user.scope)
 
     @cached_property
     def alice(self):

@@ -11,9 +11,15 @@ from tests.delegation.harness import RecordingProxy, running_service
 
 
 @pytest.fixture(scope="session")
-def cloud(tmp_path_factory):
+def shared_cloud(tmp_path_factory):
     with running_cloud(tmp_path_factory.mktemp("keystone")) as running:
         yield running
+
+
+@pytest.fixture(scope="module")
+def cloud(shared_cloud):
+    shared_cloud.renew_old_tokens()
+    return shared_cloud
 
 
 @pytest.fixture
