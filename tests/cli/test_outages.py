@@ -15,7 +15,7 @@ from tests.cli.runner import run_moorage
 from moorage.openstack.cloud_errors import translate
 
 pytestmark = pytest.mark.integration
-RAW = re.compile(r"<html|Error\(|Errno|Pool|\('|_[A-Z]+_|call failed|Disconnected")
+RAW = re.compile(r"<html|[a-z]Error[(:]|Errno|Pool|\('|_[A-Z]+_|call failed|Disconnected")
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -24,7 +24,7 @@ class Handler(BaseHTTPRequestHandler):
         if self.server.status:
             self.send_response(self.server.status)
             self.end_headers()
-            self.wfile.write(b"<html>\n<h1>Sorry</h1></html>")
+            self.wfile.write(self.server.body)
 
     def do_POST(self):
         self.do_GET()
@@ -43,6 +43,9 @@ def failing(outage):
 
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
         server.status = outage if isinstance(outage, int) else 0
+        server.body = b"<html>\n<h1>Sorry</h1></html>"
+        if isinstance(outage, bytes):
+            server.status, server.body = 200, outage
         if outage == "no TLS":
             server.finish_request = lambda client, _: client.recv(4096) and client.sendall(b"HTTP/1.0 400 No\r\n\r\n")
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
@@ -50,6 +53,24 @@ def failing(outage):
             yield f"{'https' if outage == 'no TLS' else 'http'}://127.0.0.1:{server.server_port}"
         finally:
             server.shutdown()
+
+
+def error_line(tmp_path, command, outage):
+    with failing(outage) as url:
+        kubeconfig = {
+            "clusters": [{"name": "a", "cluster": {"server": url}}],
+            "contexts": [{"name": "a", "context": {"cluster": "a"}}],
+            "current-context": "a",
+        }
+        (tmp_path / "config").write_text(json.dumps(kubeconfig))
+        login = {"OS_AUTH_URL": url, "OS_USERNAME": "alice", "OS_PASSWORD": "hunter2"}
+        env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "KUBECONFIG": "config", **login}
+        done = run_moorage(command.split(), tmp_path, env=env)
+
+    (line,) = done.stderr.splitlines()
+    assert done.returncode in (1, 3)
+    assert not RAW.search(line.replace("OS_AUTH_URL", ""))
+    return line.replace(url, "")
 
 
 @pytest.mark.parametrize("command", ["status", "keystone audit", "delegation grant list"])
@@ -64,21 +85,23 @@ def failing(outage):
     ],
 )
 def test_an_outage_is_one_plain_line(tmp_path, command, outage, cause):
-    with failing(outage) as url:
-        kubeconfig = {
-            "clusters": [{"name": "a", "cluster": {"server": url}}],
-            "contexts": [{"name": "a", "context": {"cluster": "a"}}],
-            "current-context": "a",
-        }
-        (tmp_path / "config").write_text(json.dumps(kubeconfig))
-        login = {"OS_AUTH_URL": url, "OS_USERNAME": "alice", "OS_PASSWORD": "hunter2"}
-        env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "KUBECONFIG": "config", **login}
-        done = run_moorage(command.split(), tmp_path, env=env)
+    assert cause in error_line(tmp_path, command, outage)
 
-    (line,) = done.stderr.splitlines()
-    assert done.returncode in (1, 3)
-    assert cause in line.replace(url, "")
-    assert not RAW.search(line.replace("OS_AUTH_URL", ""))
+
+@pytest.mark.parametrize(
+    ("command", "cause"),
+    [
+        ("status", "Kubernetes"),
+        ("status keystone main", "Kubernetes"),
+        ("get keystone", "Kubernetes"),
+        ("get widgets", "Kubernetes"),
+        ("delete keystone main", "Kubernetes"),
+        ("keystone audit", "Keystone"),
+        ("delegation grant list", "Identity API"),
+    ],
+)
+def test_another_service_at_the_address_is_an_error(tmp_path, command, cause):
+    assert cause in error_line(tmp_path, command, b'{"status": "ok"}')
 
 
 def test_an_untrusted_certificate_names_the_address_without_its_secrets():

@@ -144,6 +144,19 @@ async def test_html_response_is_an_error(serving: Serving) -> None:
             await client.get(CONFIG_MAPS, Key("default", "y"))
 
 
+@pytest.mark.parametrize("body", ['{"status": "ok"}', '["items", "metadata"]', ""])
+async def test_the_response_of_another_service_is_not_an_empty_list(serving: Serving, body: str) -> None:
+
+    async def handler(request: web.Request) -> web.Response:
+        return web.Response(text=body, content_type="application/json")
+
+    async with serving(handler) as client:
+        with pytest.raises(ConnectionFailed, match="Kubernetes API server"):
+            await client.list(CONFIG_MAPS)
+        with pytest.raises(ConnectionFailed, match="Kubernetes API server"):
+            await client.get(CONFIG_MAPS, KEY)
+
+
 async def test_redirects_are_not_followed(serving: Serving) -> None:
     """They would send the credentials elsewhere."""
 

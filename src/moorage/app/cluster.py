@@ -154,7 +154,7 @@ async def resource_of(client: Client, api_version: str, kind: str) -> ResourceTy
     group, slash, version = api_version.rpartition("/")
     path = f"/apis/{api_version}" if slash else f"/api/{api_version}"
     try:
-        served = (await client.raw("GET", path))["resources"]
+        served = (await client.raw("GET", path, expect="resources"))["resources"]
     except NotFound:
         served = []
     for item in served:

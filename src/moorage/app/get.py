@@ -26,7 +26,8 @@ async def read_table(client: Client, resource: ResourceType, keys: Sequence[Key]
     """Read the server's own columns. A key without a name is a namespace, or all of them if that is empty too."""
     is_event = resource.kind == "Event" and resource.group in ("", "events.k8s.io")
     query = {"includeObject": "Object"} if is_event else {}
-    tables = [await client.raw("GET", resource.path(*key), accept=_AS_TABLE, query=query) for key in keys]
+    paths = [resource.path(*key) for key in keys]
+    tables = [await client.raw("GET", path, accept=_AS_TABLE, query=query, expect="rows") for path in paths]
 
     found = [row for table in tables for row in table["rows"] or ()]
     if is_event:

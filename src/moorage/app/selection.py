@@ -126,14 +126,15 @@ async def served_resource(client: Client, name: str) -> ResourceType:
         unknown = InputError(name, "unknown kind", f"{error.fix}, or another kind that the server has")
 
     word, _, group = name.lower().partition(".")
-    groups = [item["preferredVersion"]["groupVersion"] for item in (await client.raw("GET", "/apis"))["groups"]]
+    discovery = await client.raw("GET", "/apis", expect="groups")
+    groups = [item["preferredVersion"]["groupVersion"] for item in discovery["groups"]]
     for api_version in ("v1", *groups):
         api_group, _, version = api_version.rpartition("/")
         if group not in ("", api_group, f"{version}.{api_group}"):
             continue
 
         try:
-            served = await client.raw("GET", f"/apis/{api_version}" if api_group else "/api/v1")
+            served = await client.raw("GET", f"/apis/{api_version}" if api_group else "/api/v1", expect="resources")
         except TransportError:  # an aggregated API that is down must not hide the others
             continue
         for item in served["resources"]:

@@ -123,8 +123,8 @@ class Client:
     async def get(self, rt: ResourceType | Kind[R], key: Key) -> JsonObject | R:
         """Return an object, or raise NotFound."""
         resource = _resource(rt)
-        response = await self._call(Request("GET", resource.path(key.namespace, key.name), resource.plural))
-        return _typed(rt, response)
+        request = Request("GET", resource.path(key.namespace, key.name), resource.plural, expect="metadata")
+        return _typed(rt, await self._call(request))
 
     @overload
     async def list(
@@ -154,10 +154,10 @@ class Client:
         resource = selection.resource
         accept = selection.accept("PartialObjectMetadataList")
         query = {**selection.query(), "limit": str(selection.page or PAGE)}
+        path = resource.path(selection.namespace)
         while True:
-            request = Request("GET", resource.path(selection.namespace), resource.plural, query, accept=accept)
-            page = await self._call(request)
-            items = tuple(page.get("items") or ())
+            page = await self._call(Request("GET", path, resource.plural, query, accept=accept, expect="items"))
+            items = tuple(page["items"] or ())
             meta = page.get("metadata") or {}
             for item in items:
                 item.setdefault("apiVersion", resource.api_version)
@@ -293,10 +293,14 @@ class Client:
         body: JsonObject | None = None,
         accept: str = "application/json",
         query: Mapping[str, str] | None = None,
+        expect: str = "",
     ) -> Any:
-        """Send a request to any path, such as `/version`, and return the decoded response."""
+        """Send a request to any path, such as `/version`, and return the decoded response.
+
+        Raises ConnectionFailed if `expect` names a field that the response lacks.
+        """
         named = self._managed if method in ("POST", "PUT", "PATCH") else {}
-        request = Request(method, path, path, {**named, **(query or {})}, body, accept=accept)
+        request = Request(method, path, path, {**named, **(query or {})}, body, accept=accept, expect=expect)
         return await (self._call(request) if method == "GET" else self._write(request))
 
     async def logs(

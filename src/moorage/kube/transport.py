@@ -46,6 +46,7 @@ class Request(NamedTuple):
     """One API request.
 
     `resource` labels it in counters, as in `secrets/status`. If `idempotent` is None, the method decides.
+    `expect` names a field that a Kubernetes API server's response always has.
     """
 
     method: str
@@ -56,6 +57,7 @@ class Request(NamedTuple):
     content_type: str = "application/json"
     accept: str = "application/json"
     idempotent: bool | None = None
+    expect: str = ""
 
     @property
     def repeatable(self) -> bool:
@@ -117,9 +119,14 @@ class Transport:
         """Return the decoded response, or None if it is empty. Raises ApiError or ConnectionFailed."""
         text = await self._text(request, fence)
         try:
-            return wire.loads(text) if text else None
+            response = wire.loads(text) if text else None
         except ValueError as error:
             raise ConnectionFailed(self.connection.server, "the response is not JSON") from error
+
+        if request.expect and not (isinstance(response, dict) and request.expect in response):
+            why = "the response is not that of a Kubernetes API server"
+            raise ConnectionFailed(self.connection.server, why, "Check the server's address in the kubeconfig")
+        return response
 
     async def _text(self, request: Request, fence: Fence) -> str:
         failures = retries = 0
