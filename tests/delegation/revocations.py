@@ -27,6 +27,12 @@ from moorage.delegation.tokens.rotation import ConfirmBody, confirm_rotation
 from moorage.delegation.workloads.login import log_in
 from moorage.delegation.workloads.models import WorkloadId
 
+OPTIONS = {
+    "oauth2": {"token_rate_limit_burst_size": 10_000},
+    "workloads": {**workloads.CEILING, "login_rate_limit_burst_size": 10_000},
+}
+"""Rate limits do not replenish while a test has frozen the clock."""
+
 
 class Nodes:
     """The nodes `a` and `b`, each with its own audit directory."""
@@ -35,9 +41,7 @@ class Nodes:
         self.directory = directory
         self.database = directory / "delegation.db"
         self.configs = {
-            name: configure(
-                directory, STATIC_CLOUD.url, delegation={"audit_directory": name}, workloads=workloads.CEILING
-            )
+            name: configure(directory, STATIC_CLOUD.url, delegation={"audit_directory": name}, **OPTIONS)
             for name in "ab"
         }
         self.running = {}
@@ -118,7 +122,8 @@ class Access:
     async def works(self, node):
         try:
             token = await self.issue(node)
-        except ApiError:
+        except ApiError as error:
+            assert error.status != 429, "a rate limit hides whether the access works"
             return False
         return token is not None and "member" in token.claims.roles
 
