@@ -109,12 +109,24 @@ async def test_the_backup_is_restored_with_later_revocations(directory, config, 
         assert not [key for key in (await service.admin("GET", "jwks"))["keys"] if key in expected["jwks"]["keys"]]
 
 
+@pytest.mark.parametrize("directory", ["1aa9512", "c38b39f"], indirect=True)
 async def test_putting_the_store_of_the_release_back_is_a_rollback(directory, config):
+    """The stores of these releases have no change IDs, so the first start is itself a change."""
     released = config.storage.path.read_bytes()
     for status in (200, 503):
         config.storage.path.write_bytes(released)
         async with start(directory) as service:
             assert (await service.request("GET", "/readyz")).status == status
+
+
+async def test_losing_a_change_to_the_store_of_the_release_is_a_rollback(directory, config):
+    released = config.storage.path.read_bytes()
+    async with start(directory) as service:
+        assert (await service.register("later")).status == 201
+
+    config.storage.path.write_bytes(released)
+    async with start(directory) as service:
+        assert (await service.request("GET", "/readyz")).status == 503
 
 
 async def test_a_truncated_audit_file_is_refused(directory, config, expected):
