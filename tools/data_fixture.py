@@ -66,7 +66,7 @@ async def populate(work: Path) -> JsonObject:
 
 def record(commit: str, work: Path) -> None:
     """Run `commit` in the empty directory `work` and archive its data."""
-    source = subprocess.check_output(["git", "archive", commit, "src", "examples"], cwd=ROOT)
+    source = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=source, cwd=work, check=True)
     environment = {**os.environ, "PYTHONPATH": str(work / "src")}
     moorage, data = [sys.executable, "-m", "moorage.cli"], f"--data={work / 'data'}"
