@@ -23,6 +23,7 @@ pytestmark = pytest.mark.acceptance
 ROOT = Path(__file__).parents[2]
 COMMAND = Path(sys.executable).with_name("moorage")
 ALICE = static_user("alice")
+releases_without_workloads = pytest.mark.parametrize("earlier", ["1aa9512", "c38b39f"], indirect=True)
 
 
 class Node(Service):
@@ -140,6 +141,7 @@ async def test_a_restore_replays_the_logs_of_mixed_releases(nodes, earlier, tmp_
     await assert_nodes_agree(nodes, kept, revoked)
 
 
+@releases_without_workloads
 async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
     new, old = nodes
     cluster = workloads.Issuer()
@@ -165,6 +167,7 @@ async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
     assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
 
 
+@releases_without_workloads
 async def test_an_older_restore_does_not_revive_a_workloads_grant(nodes, earlier, tmp_path):
     first, second = nodes
     cluster = workloads.Issuer()
