@@ -123,7 +123,8 @@ class Access:
         try:
             token = await self.issue(node)
         except ApiError as error:
-            assert error.status != 429, "a rate limit hides whether the access works"
+            if error.status == 429:  # a rate limit hides whether the access works
+                raise
             return False
         return token is not None and "member" in token.claims.roles
 
