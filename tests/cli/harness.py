@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import signal
 import subprocess
 import sys
@@ -76,3 +77,12 @@ def up(data: Path, *args: str) -> Iterator[tuple[str, subprocess.Popen[str]]]:
     finally:
         process.send_signal(signal.SIGINT)
         process.communicate(timeout=60)
+
+
+def status_without_reader(*arguments, program="from moorage.cli import main; main()"):
+    """Run as `moorage ARGUMENTS 2>&1 | true` does, and return the exit status."""
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "w") as pipe:
+        command = [sys.executable, "-c", program, *map(str, arguments)]
+        return subprocess.run(command, stdout=pipe, stderr=pipe, check=False, timeout=60).returncode

@@ -8,6 +8,7 @@ import uuid
 
 import pytest
 from tests.cli.conftest import EXAMPLE
+from tests.cli.harness import status_without_reader
 
 from moorage.app.logs import LogReader
 from moorage.app.systems import KINDS
@@ -97,6 +98,15 @@ def test_follow_includes_a_new_pod(served, owners):
             assert child.stdout.readline() == "[new/api] after\n"
         finally:
             child.terminate()
+
+
+def test_follow_stops_when_its_reader_has_gone(served, owners):
+    owner = {**owners["Cinder"], "metadata": {"name": "unread", "namespace": "openstack"}}
+    owner = call(served, lambda client: client.create(TYPES["Cinder"], owner))
+    add_pod(served, owner, "unread", {"api": "line\n"})
+
+    target = ("-n", "openstack", "--kubeconfig", served.kubeconfig)
+    assert status_without_reader("logs", "Cinder", "unread", "-f", *target) == 0
 
 
 @pytest.mark.parametrize("pending_reads", [1, 2, 3])

@@ -25,7 +25,7 @@ def _ignore(_error: Exception) -> None:
     pass
 
 
-async def changes(client: Client, namespace: str, on_lost: OnLost = _ignore) -> AsyncIterator[None]:
+async def changes(client: Client, namespace: str, on_lost: OnLost = _ignore) -> AsyncGenerator[None, None]:
     """Yield whenever a Moorage resource changes, and after reconnecting. An empty namespace means all.
 
     Raises TransportError if the server is unreachable at the start.

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorage.pipes import tolerate_closed_pipes
+
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
@@ -170,6 +172,8 @@ def main() -> None:
     gc.set_threshold(20_000)  # start-up creates many long-lived objects; fewer collections save about 10%
     if sys.stderr is None:  # closed by the caller
         sys.stderr = open(os.devnull, "w")  # noqa: SIM115
+    tolerate_closed_pipes()
+
     root = build()
     if instruction := os.environ.get(COMPLETION_VARIABLE):
         from click.shell_completion import shell_complete
@@ -182,10 +186,6 @@ def main() -> None:
         sys.exit(ended.exit_code)
     except KeyboardInterrupt:
         sys.exit(130)
-    except BrokenPipeError:
-        _discard_unwritable_output()
-        sys.stderr.close()
-        sys.exit(0)
     except Exception as error:
         if _state["debug"]:
             raise

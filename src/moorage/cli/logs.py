@@ -11,6 +11,7 @@ from moorage.app.selection import Selection
 from moorage.cli.output import print_note
 from moorage.cli.selection import resource_arguments
 from moorage.core.printable import printable
+from moorage.pipes import output_is_closed
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -45,3 +46,5 @@ def command(selection: Selection, container: str | None, tail: int | None, follo
 
 def _print_line(text: str) -> None:
     click.echo("\t".join(map(printable, text.removesuffix("\r").split("\t"))))
+    if output_is_closed():
+        raise click.exceptions.Exit(0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import aclosing
 from typing import TYPE_CHECKING
 
 import click
@@ -16,6 +17,7 @@ from moorage.cli.options import (
 )
 from moorage.cli.output import age, print_json, print_wrapped_table
 from moorage.cli.selection import resource_arguments
+from moorage.pipes import output_is_closed
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -60,8 +62,8 @@ def command(selection: Selection, watch: bool, output: Output) -> None:
         if found and (since := await idle_since(client)):
             stale = f"the operator in moorage-system last renewed its Lease {age(since)} ago"
             click.echo(f"warning: {stale}, so these statuses may be out of date; check its pods", err=True)
-        if watch:
-            await _watch(client, where, current, found, output)
+        if watch and not output_is_closed():
+            return await _watch(client, where, current, found, output)
         return found
 
     async def look(client: Client, where: str) -> tuple[list[State], str]:
@@ -75,7 +77,8 @@ def command(selection: Selection, watch: bool, output: Output) -> None:
 
 async def _watch(
     client: Client, namespace: str, current: Callable[[], Awaitable[list[State]]], shown: list[State], output: Output
-) -> None:
+) -> list[State]:
+    """Print each change for as long as the output is read, and return the last states."""
     from moorage.app.waiting import changes, retrying
 
     connected = True
@@ -86,14 +89,19 @@ async def _watch(
             click.echo(f"warning: reconnecting: {error}", err=True)
         connected = False
 
-    async for _ in changes(client, namespace, lost):
-        fresh = await retrying(current, lost)
-        if not connected:
-            click.echo("reconnected", err=True)
-        connected = True
-        if fresh != shown:
-            shown = fresh
-            _print(shown, output)
+    async with aclosing(changes(client, namespace, lost)) as updates:
+        async for _ in updates:
+            fresh = await retrying(current, lost)
+            if not connected:
+                click.echo("reconnected", err=True)
+            connected = True
+            if fresh != shown:
+                shown = fresh
+                _print(shown, output)
+            if output_is_closed():
+                break
+
+    return shown
 
 
 async def _full_disk(client: Client) -> str:
