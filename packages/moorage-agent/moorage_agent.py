@@ -49,6 +49,7 @@ MAX_REQUEST_SIZE = 64 * 1024
 MAX_RESPONSE_SIZE = 1024 * 1024
 MAX_CONNECTIONS = 16
 REQUEST_TIMEOUT = 10
+PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks
 UPSTREAM_TIMEOUT = 60
 
 # The service's rules. The agent uses them only to explain a refusal.
@@ -139,9 +140,14 @@ def split_url(url: str, setting: str) -> urllib.parse.SplitResult:
 
 def tls_context(ca_file: str | None) -> ssl.SSLContext:
     try:
-        return ssl.create_default_context(cafile=ca_file)
+        context = ssl.create_default_context(cafile=ca_file)
     except OSError as error:
         raise AgentError(f"OS_CACERT: {ca_file} must be a readable file of PEM certificates ({error})") from None
+
+    # Accept the CAs that curl accepts. Python's defaults for both flags changed in 3.13.
+    context.verify_flags |= PARTIAL_CHAIN
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
 
 
 def describe_failure(error: Exception) -> str:

@@ -26,6 +26,7 @@ from moorage.core.selectors import LabelSelector, from_wire
 from moorage.http.connector import Connector
 from moorage.http.endpoint import read_response
 from moorage.http.errors import ResponseTooLarge
+from moorage.http.tls import client_context
 from moorage.schema.cel.engine import Bindings, CelError, Program
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
@@ -217,8 +218,8 @@ def address(webhook: Webhook) -> str:
 
 def _trust(bundle: str | None) -> ssl.SSLContext:
     if not bundle:
-        return ssl.create_default_context()
-    return ssl.create_default_context(cadata=base64.b64decode(bundle).decode())
+        return client_context()
+    return client_context(cadata=base64.b64decode(bundle).decode())
 
 
 def _refused(status: int) -> str:

@@ -12,6 +12,7 @@ import structlog
 
 from moorage.core.errors import MoorageError
 from moorage.http.client import Calls
+from moorage.http.tls import system_context
 
 from .audit.log import AuditLog
 from .audit.rollback import RollbackGuard
@@ -99,8 +100,9 @@ async def open_context(config: Config, *, tolerate_outage: bool = False) -> Asyn
         master_key = MasterKey(config.storage.master_key_file)
         identity = create_client(config.keystone, await stack.enter_async_context(Calls()))
         timeout = aiohttp.ClientTimeout(total=config.keystone.timeout)
+        connector = aiohttp.TCPConnector(ssl=system_context())
         http = await stack.enter_async_context(
-            aiohttp.ClientSession(timeout=timeout, cookie_jar=aiohttp.DummyCookieJar())
+            aiohttp.ClientSession(connector=connector, timeout=timeout, cookie_jar=aiohttp.DummyCookieJar())
         )
         policy = OpaPolicy(config.policy.opa_url, http) if config.policy.opa_url else OsloPolicy(config.policy.file)
         opener = StoreOpener(config, master_key)

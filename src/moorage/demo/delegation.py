@@ -8,7 +8,6 @@ import json
 import os
 import secrets
 import shlex
-import ssl
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +25,7 @@ from moorage.demo.openstack import ADMIN_PASSWORD, Session, log_in_as_admin
 from moorage.demo.runner import MOORAGE, exports
 from moorage.demo.servers.ports import free_port
 from moorage.demo.servers.process import Command, running
+from moorage.http.tls import client_context
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 
@@ -163,7 +163,7 @@ class _Demo:
         ]
 
     async def _redeem(self, grant: str) -> JsonObject:
-        tls = ssl.create_default_context(cafile=self.svids / "ca.pem")
+        tls = client_context(cafile=self.svids / "ca.pem")
         tls.load_cert_chain(self.svids / "heat.pem", self.svids / "heat.key")
         form = {"grant_type": SERVICE_GRANT, "grant_id": grant}
         async with aiohttp.ClientSession() as http, http.post(self.token_url, data=form, ssl=tls) as response:

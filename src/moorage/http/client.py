@@ -18,6 +18,7 @@ from aiohttp.abc import AbstractResolver
 from .endpoint import Endpoint, Response, exact_timeout, read_response
 from .errors import StaleConnection
 from .resolver import SystemResolver
+from .tls import client_context
 
 RESPONSE_LIMIT: Final = 8 * 1024 * 1024
 """Maximum size of a response body in bytes, after decompression."""
@@ -167,7 +168,7 @@ class Calls:
 
     @cached_property
     def _system_tls(self) -> ssl.SSLContext:
-        return ssl.create_default_context()
+        return client_context()
 
     async def close(self) -> None:
         async with AsyncExitStack() as stack:  # closes the rest even if this task is cancelled

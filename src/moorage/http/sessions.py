@@ -16,6 +16,7 @@ from moorage.core.addresses import Network
 from .client import SAFE_METHODS, Calls
 from .connector import Connector
 from .ssrf import Guard
+from .tls import system_context
 
 TIMEOUT = aiohttp.ClientTimeout(total=30.0, sock_connect=5.0)
 
@@ -31,7 +32,7 @@ def session(
 
     `fence` is called just before each write is sent, and raises once leadership is lost.
     """
-    connector = Connector(limit=0, limit_per_host=32, resolver=resolver, ssl=tls or True, ttl_dns_cache=5)
+    connector = Connector(limit=0, limit_per_host=32, resolver=resolver, ssl=tls or system_context(), ttl_dns_cache=5)
     return aiohttp.ClientSession(
         connector=connector,
         timeout=timeout,

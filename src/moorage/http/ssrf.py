@@ -27,6 +27,7 @@ from moorage.core.urls import without_user
 
 from .connector import Connector
 from .resolver import SystemResolver
+from .tls import apply_policy, system_context
 
 TIMEOUT: Final = 10.0
 """Seconds for the whole fetch, including DNS and TLS."""
@@ -78,7 +79,7 @@ class Guard:
     async def _get(self, url: URL, trusted: ssl.SSLContext | None, limit: int) -> bytes:
         connector = Connector(
             resolver=self.resolver or SystemResolver(),
-            ssl=trusted or True,
+            ssl=trusted or system_context(),
             use_dns_cache=False,
             force_close=True,
             socket_factory=self._socket,
@@ -119,14 +120,12 @@ class Guard:
 def trust(roots: bytes) -> ssl.SSLContext:
     """Build a client context that trusts only these certificates, like the sidecar's curl. Raises UnusableRoots."""
     try:
-        # Unlike create_default_context, this never falls back to the system's CAs.
+        # Unlike client_context, this never falls back to the system's CAs.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(cadata=roots.decode("ascii"))
     except (ssl.SSLError, ValueError) as error:
         raise UnusableRoots("no certificate can be read") from error
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
+    return apply_policy(context)
 
 
 def unusable(url: str) -> str:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
+from moorage.http.tls import client_context
 
 NO_SECRET = SecretText("")
 
@@ -32,7 +33,7 @@ class Tls:
     def context(self, certificate: str = "", key: SecretText | None = None) -> ssl.SSLContext:
         """Build a context, or raise InputError. A certificate from an exec plugin overrides the configured one."""
         try:
-            context = ssl.create_default_context(cadata=self.authorities or None)
+            context = client_context(cadata=self.authorities or None)
             if certificate or self.certificate:
                 load_pair(context, certificate or self.certificate, (key or self.key) if certificate else self.key)
         except (ssl.SSLError, ValueError) as error:

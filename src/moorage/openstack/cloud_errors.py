@@ -14,8 +14,14 @@ _URL: Final = re.compile(r"(https?://)(?:[^\s/]*@)?([^\s?]*[^\s?:.])")
 _ROOT_CAUSE: Final = re.compile(r"\[(?:Errno -?\d+|SSL(?:: \w+)?)\] ([^'\"()]+)")
 """Finds the operating system's or OpenSSL's message."""
 _UNTRUSTED: Final = "its certificate is not trusted"
+_WRONG_HOST: Final = "its certificate is for another host"
+_OUT_OF_DATE: Final = "its certificate or that of its CA has expired, or is not valid yet"
+_NO_CA: Final = "the CA file contains no certificate"
 _CAUSES: Final = {
-    "CERTIFICATE_VERIFY_FAILED|NO_CERTIFICATE_OR_CRL_FOUND|CertificateError": _UNTRUSTED,
+    "Hostname mismatch|IP address mismatch|CertificateError": _WRONG_HOST,
+    "certificate has expired|certificate is not yet valid": _OUT_OF_DATE,
+    "NO_CERTIFICATE_OR_CRL_FOUND": _NO_CA,
+    "CERTIFICATE_VERIFY_FAILED": _UNTRUSTED,
     "ProxyError": "the proxy is unreachable or refused the connection",
     "WRONG_VERSION_NUMBER|RECORD_LAYER_FAILURE|record layer failure": "the server does not use TLS on this port",
     "timed out": "no response in time",
@@ -23,11 +29,22 @@ _CAUSES: Final = {
     "BadStatusLine": "the response is not valid HTTP",
 }
 _CHECK: Final = "Check the address, and that the service is running"
-TRUST_FIX: Final = "Set cacert or OS_CACERT to its CA"
+_CERTIFICATE_FIXES: Final = {
+    _UNTRUSTED: "Set cacert or OS_CACERT to a file with the CA that signed it",
+    _WRONG_HOST: "Use a host from the certificate's subject alternative names",
+    _OUT_OF_DATE: "Check this machine's clock, or have the certificate renewed",
+    _NO_CA: "Set cacert or OS_CACERT to a PEM file",
+}
+_VERIFICATION: Final = re.compile(r"certificate verify failed: ([^'\"()]+)")
 
 
-def is_untrusted(error: Exception) -> bool:
-    return cause_of(error) == _UNTRUSTED
+def certificate_fix(error: Exception) -> str | None:
+    """Return the fix if the server's certificate was refused."""
+    return _CERTIFICATE_FIXES.get(_known_cause(error))
+
+
+def _known_cause(error: Exception) -> str:
+    return next((cause for pattern, cause in _CAUSES.items() if re.search(pattern, str(error))), "")
 
 
 def cause_of(error: Exception) -> str:
@@ -37,9 +54,11 @@ def cause_of(error: Exception) -> str:
     if not isinstance(error, exceptions.ConnectionError | exceptions.DiscoveryFailure):
         return text
 
-    for pattern, cause in _CAUSES.items():
-        if re.search(pattern, text):
-            return cause
+    cause = _known_cause(error)
+    if cause == _UNTRUSTED and (detail := _VERIFICATION.search(text)):
+        return f"{cause} ({detail[1].strip()})"
+    if cause:
+        return cause
     if found := _ROOT_CAUSE.search(text):
         return found[1].strip()
     if isinstance(error, exceptions.ConnectionError):
@@ -58,4 +77,4 @@ def translate(error: exceptions.ClientException, auth_url: str) -> MoorageError:
 
     address = _URL.search(f"{getattr(response, 'url', '')} {error} {auth_url}")
     what = address.expand(r"\1\2") if address else "the cloud"
-    return kind(printable(what), printable(cause_of(error).rstrip(".")), TRUST_FIX if is_untrusted(error) else _CHECK)
+    return kind(printable(what), printable(cause_of(error).rstrip(".")), certificate_fix(error) or _CHECK)

@@ -25,6 +25,7 @@ from moorage.core.printable import printable
 
 from . import clouds_file
 from .cloud_errors import translate
+from .session_tls import use_tls_policy
 
 _GENERAL_SETTINGS: Final = (
     "auth_type",
@@ -115,7 +116,7 @@ def _load(name: str | None, timeout: int) -> CloudRegion:
         general: JsonObject = {key: value for key in _GENERAL_SETTINGS if (value := _variable(key))}
         region = config.get_one(name, **general)
         _check_connection(region, _origin(files, name))
-        region.get_session()
+        use_tls_policy(region.get_session())
     except (TypeError, ValueError, LookupError, AttributeError, RecursionError) as error:
         raise _unusable(error, _origin(files, name)) from None
     return region

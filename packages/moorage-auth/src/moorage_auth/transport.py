@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import ssl
 from dataclasses import dataclass
 from typing import Any
 
 import requests
+from requests.adapters import HTTPAdapter
+from urllib3.util.ssl_ import create_urllib3_context
 
 from .exceptions import Unavailable
 
 Json = dict[str, Any]
+_PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks
 
 
 def error_code(body: object) -> str | None:
@@ -17,6 +21,24 @@ def error_code(body: object) -> str | None:
     error = body.get("error") if isinstance(body, dict) else None
     code = error.get("error") if isinstance(error, dict) else None
     return code if isinstance(code, str) else None
+
+
+class TlsAdapter(HTTPAdapter):
+    """Accepts the CAs that curl accepts: intermediate ones, and those without extensions such as key usage.
+
+    urllib3's defaults for both depend on the Python version.
+    """
+
+    def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
+        # Some releases of requests keep the default CAs only in a shared context, which this replaces.
+        authorities = requests.utils.DEFAULT_CA_BUNDLE_PATH if verify is True else verify
+        super().cert_verify(conn, url, authorities, cert)  # type: ignore[no-untyped-call]
+
+        context = create_urllib3_context(cert_reqs=ssl.CERT_REQUIRED if verify else ssl.CERT_NONE)
+        if hasattr(context, "verify_flags"):  # not if the host service has replaced `ssl` with pyOpenSSL
+            context.verify_flags |= _PARTIAL_CHAIN
+            context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        conn.conn_kw["ssl_context"] = context
 
 
 @dataclass(frozen=True)
@@ -42,8 +64,10 @@ class Transport:
     ) -> tuple[int, Json]:
         """Return the status and JSON body of a definite response, or raise Unavailable."""
         url = self.endpoint.rstrip("/") + path
+        session = requests.Session()
+        session.mount("https://", TlsAdapter())
         try:
-            response = requests.request(
+            response = session.request(
                 method,
                 url,
                 data=form,
@@ -56,6 +80,9 @@ class Transport:
             )
         except OSError as error:
             raise Unavailable(f"Cannot reach {url}: {error}") from None
+        finally:
+            session.close()
+
         status = response.status_code
         if status == 204:
             return status, {}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
@@ -15,6 +14,8 @@ from moorage.core.errors import InputError, RefusedError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import SERVICE_GRANT
 from moorage.delegation.models import utcnow
+from moorage.http.tls import client_context
+from moorage.openstack.session_tls import use_tls_policy
 
 from .cloud import Cloud
 
@@ -51,7 +52,7 @@ def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles) -> Iterator[
 
 def _check_files(svid: SvidFiles) -> None:
     try:
-        ssl.create_default_context(cafile=svid.bundle).load_cert_chain(svid.certificate, svid.key)
+        client_context(cafile=svid.bundle).load_cert_chain(svid.certificate, svid.key)
     except OSError as error:
         raise InputError(
             ", ".join(svid),
@@ -65,7 +66,7 @@ def _redeem(cloud: Cloud, grant: JsonObject, svid: SvidFiles) -> str:
     url = metadata["mtls_endpoint_aliases"]["token_endpoint"]
     form = {"grant_type": SERVICE_GRANT, "grant_id": grant["id"]}
 
-    session = Session(verify=svid.bundle, cert=(svid.certificate, svid.key), timeout=_TIMEOUT)
+    session = use_tls_policy(Session(verify=svid.bundle, cert=(svid.certificate, svid.key), timeout=_TIMEOUT))
     try:
         with session.session:
             response = session.post(url, data=form, redirect=False, raise_exc=False, log=False)

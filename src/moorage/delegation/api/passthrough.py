@@ -15,6 +15,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable, forbidden, invalid_request
 from moorage.delegation.identity.keystone import TOKEN_SYNTAX
 from moorage.delegation.tokens.signing import is_delegated_token
+from moorage.http.tls import system_context
 
 from .requests import anonymous_limits, bearer_token, read_body, user
 from .self_reads import read_own
@@ -111,7 +112,7 @@ async def _send(
             headers=headers | {"Content-Type": "application/json"},
             data=body,
             allow_redirects=False,
-            ssl=ctx.keystone_tls or True,
+            ssl=ctx.keystone_tls or system_context(),
             timeout=aiohttp.ClientTimeout(total=timeout or ctx.config.keystone.timeout),
         ) as response:
             content = await response.read()

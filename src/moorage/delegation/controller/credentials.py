@@ -10,6 +10,7 @@ from functools import lru_cache
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.core.urls import url_fault
+from moorage.http.tls import client_context
 from moorage.openstack.identity.tokens import Login
 
 from .errors import ReconcileError
@@ -63,6 +64,6 @@ def _url(data: JsonObject, name: str) -> str:
 def _trust(pem: str) -> ssl.SSLContext:
     """Cached because connections are pooled per context. Non-ASCII comments, which `ssl` refuses, are replaced."""
     try:
-        return ssl.create_default_context(cadata=pem.encode("ascii", "replace").decode())
+        return client_context(cadata=pem.encode("ascii", "replace").decode())
     except ssl.SSLError:
         raise ValueError("key ca.crt must contain PEM certificates") from None

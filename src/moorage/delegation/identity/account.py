@@ -18,6 +18,7 @@ from moorage.delegation.config import KeystoneOptions, read_secret
 from moorage.delegation.errors import Unavailable
 from moorage.delegation.models import utcnow
 from moorage.http.client import Calls
+from moorage.http.tls import client_context
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, Unauthorized
 from moorage.openstack.identity.requests import member, quoted
@@ -53,7 +54,7 @@ _log = structlog.get_logger(__name__)
 
 def tls_context(options: KeystoneOptions) -> ssl.SSLContext | None:
     try:
-        return ssl.create_default_context(cafile=options.ca_file) if options.ca_file else None
+        return client_context(cafile=options.ca_file) if options.ca_file else None
     except OSError:
         raise InputError("keystone.ca_file", "cannot be loaded", "Use a readable file of PEM certificates") from None
 

@@ -25,6 +25,7 @@ from moorage.core.errors import ExternalError, InputError, MoorageError
 from moorage.core.secret import SecretText
 from moorage.delegation.config import NotificationOptions, read_secret
 from moorage.delegation.errors import Unavailable
+from moorage.http.tls import client_context
 
 CONNECT_TIMEOUT: Final = 10
 RETRY_INTERVAL: Final = 2
@@ -121,7 +122,7 @@ def read_brokers(options: NotificationOptions) -> list[Broker]:
     ssl_requested = re.search(r"(^|&)ssl=(1|true|yes|on)($|&)", parts["query"] or "", re.IGNORECASE)
     if options.ca_file or parts["scheme"] == "amqps" or ssl_requested:
         try:
-            tls = ssl.create_default_context(cafile=options.ca_file)
+            tls = client_context(cafile=options.ca_file)
         except OSError:
             raise InputError("notifications.ca_file", "cannot be loaded", "Supply CA certificates in PEM") from None
 

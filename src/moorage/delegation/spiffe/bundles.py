@@ -25,6 +25,7 @@ from pydantic import BaseModel, ValidationError
 from moorage.core.errors import ExternalError, InputError, MoorageError
 from moorage.delegation.config import SpiffeOptions
 from moorage.delegation.errors import Unavailable, describe
+from moorage.http.tls import client_context
 from moorage.supervision import spawn
 
 from .ids import SpiffeId, matches, parse_id, parse_pattern
@@ -253,7 +254,7 @@ class TrustBundles:
         options = self.options
         try:
             if options.bundle_profile == "https_web":
-                return ssl.create_default_context(cafile=options.bundle_endpoint_ca_file), None
+                return client_context(cafile=options.bundle_endpoint_ca_file), None
             assert options.bundle_endpoint_spiffe_id
             assert options.bundle_endpoint_ca_file
             server = parse_pattern(options.bundle_endpoint_spiffe_id)

@@ -15,6 +15,7 @@ import structlog
 from moorage.core.errors import InputError
 from moorage.delegation.config import StorageOptions
 from moorage.delegation.errors import Unavailable
+from moorage.http.tls import client_context
 
 from .base import Entry, Transaction, decode_key, encode_key, key_range
 
@@ -189,7 +190,7 @@ def _tls_context(options: StorageOptions) -> ssl.SSLContext:
     if (options.ca_file or options.cert_file) and not all(url.startswith("https://") for url in options.endpoints):
         raise InputError("storage.endpoints", "must use https:// when ca_file or cert_file is set", "Change the URLs")
     try:
-        context = ssl.create_default_context(cafile=options.ca_file)
+        context = client_context(cafile=options.ca_file)
     except OSError:
         raise InputError("storage.ca_file", "cannot be loaded", "Provide readable CA certificates in PEM") from None
     if options.cert_file:

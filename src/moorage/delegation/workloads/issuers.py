@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import math
-import ssl
 import time
 from contextlib import suppress
 from typing import Any, Final
@@ -18,6 +17,7 @@ from moorage.delegation.config import WorkloadIssuer
 from moorage.delegation.errors import Unavailable
 from moorage.http.endpoint import read_response
 from moorage.http.errors import HttpError, translate_errors
+from moorage.http.tls import client_context
 from moorage.supervision import spawn
 
 from .keys import load_key
@@ -58,7 +58,7 @@ class IssuerKeys:
         self._section = f"workload_issuer.{name}"
         self._url = options.jwks_uri
         try:
-            self._tls = ssl.create_default_context(cafile=options.ca_file)
+            self._tls = client_context(cafile=options.ca_file)
         except OSError as error:
             raise InputError(f"{self._section}.ca_file", str(error), "Supply CA certificates in PEM") from None
 

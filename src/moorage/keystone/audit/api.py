@@ -17,7 +17,7 @@ from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.core.remote_errors import redact
-from moorage.openstack.cloud_errors import TRUST_FIX, cause_of, is_untrusted
+from moorage.openstack.cloud_errors import cause_of, certificate_fix
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
 from moorage.openstack.identity.requests import PAGE_LIMIT
@@ -143,8 +143,8 @@ class Api:
         raise InputError("credentials", f"Keystone at {self.url} rejected them", fix)
 
     def _login_failure(self, error: Exception) -> TransportError:
-        if is_untrusted(error):
-            return TransportError(f"auth_url {self.url}", cause_of(error), TRUST_FIX)
+        if fix := certificate_fix(error):
+            return TransportError(f"auth_url {self.url}", cause_of(error), fix)
 
         why = printable(redact(cause_of(error), self._secrets))
         return TransportError(

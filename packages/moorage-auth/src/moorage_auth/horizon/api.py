@@ -19,7 +19,7 @@ from keystoneauth1.token_endpoint import Token
 from openstack_dashboard.api.base import url_for
 
 from moorage_auth.osc.client import Client, Workload
-from moorage_auth.transport import Json
+from moorage_auth.transport import Json, TlsAdapter
 
 _TIMEOUT: Final = 15
 _ADMIN_ROLES: Final = frozenset({"admin", "manager"})
@@ -84,6 +84,7 @@ def client(request: HttpRequest, *, for_domain: bool = False) -> Iterator[Client
         raise RequestFailed(_("You do not administer your domain."))
     verify = False if settings.OPENSTACK_SSL_NO_VERIFY else settings.OPENSTACK_SSL_CACERT or True
     session = Session(Token(url, token), verify=verify, timeout=_TIMEOUT, redirect=False)
+    session.session.mount("https://", TlsAdapter())
     try:
         yield Client(session, url)
     except (ClientException, LookupError, TypeError, ValueError) as error:  # a proxy may send any body

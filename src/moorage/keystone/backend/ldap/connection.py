@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -11,7 +10,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from cryptography import x509
-from ldap3 import NONE, SIMPLE, Connection, Server, Tls
+from ldap3 import NONE, SIMPLE, Connection, Server
 from ldap3.core.exceptions import LDAPException
 
 from moorage.core.remote_errors import redact
@@ -29,6 +28,7 @@ from .probe_errors import (
 )
 from .result import Impact, ProbeResult
 from .target import Target
+from .tls import DirectoryTls
 
 CONNECT_TIMEOUT: Final = 3.0
 RESPONSE_TIMEOUT: Final = 5
@@ -143,12 +143,8 @@ def _unfinished_bind(connection: Connection, target: Target, url: str) -> ProbeR
 def _server(target: Target, url: str) -> Server:
     address, port, secure = endpoint(target, url)
     host = urlsplit(url).hostname or ""
-    tls = Tls(
-        validate=ssl.CERT_REQUIRED if target.verify else ssl.CERT_NONE,
-        ca_certs_data=roots(target) if secure or target.start_tls else None,  # Keystone reads it only for TLS, too
-        valid_names=[host],
-        sni=host,
-    )
+    authorities = roots(target) if secure or target.start_tls else None  # Keystone reads them only for TLS, too
+    tls = DirectoryTls(host, authorities, verify=target.verify)
     return Server(address, port=port, use_ssl=secure, tls=tls, get_info=NONE, connect_timeout=CONNECT_TIMEOUT)
 
 

@@ -116,7 +116,7 @@ def is_untrusted(error: Exception) -> bool:
 def _is_certificate_error(error: Exception) -> bool:
     """Whether the server presented a certificate that failed verification."""
     text = str(error)
-    return isinstance(error, LDAPCertificateError) or "doesn't match" in text or "certificate verify failed" in text
+    return isinstance(error, LDAPCertificateError) or "mismatch" in text or "certificate verify failed" in text
 
 
 def is_silence(error: Exception) -> bool:
@@ -128,7 +128,7 @@ def _explain(error: Exception, target: Target, host: str, *, secure: bool) -> st
     if isinstance(error, LDAPOperationResult):
         return _explain_result(error, target)
     text = getattr(error, "strerror", "") or str(error)
-    if isinstance(error, LDAPCertificateError) or "doesn't match" in text or "mismatch" in text:
+    if isinstance(error, LDAPCertificateError) or "mismatch" in text:
         return f"its certificate is not valid for {host}: use a host name from the certificate"
     if found := _VERIFY.search(text):
         return _explain_verification(found[1], target)
@@ -164,4 +164,6 @@ def _explain_verification(why: str, target: Target) -> str:
         return f"its certificate is signed by an unknown CA: provide it in {field}"
 
     source = target.ca_source or f"Secret {target.ca_secret}, key ca.crt"
+    if "unable to get issuer" in why:
+        return f"its certificate is signed by an intermediate CA: add the root CA to {source}"
     return f"its certificate is signed by a CA that is not in {source}"

@@ -1,0 +1,28 @@
+"""The policy of all TLS clients, which is the same on every Python version.
+
+The chain, the dates and the host name are verified. As for curl and kubectl, a trusted CA may be an intermediate one,
+and may lack extensions such as key usage. Python's own defaults for both changed in 3.13.
+"""
+
+from __future__ import annotations
+
+import ssl
+from functools import cache
+from pathlib import Path
+
+
+def client_context(*, cafile: str | Path | None = None, cadata: str | None = None) -> ssl.SSLContext:
+    """Trust the given CAs, or else the system's."""
+    return apply_policy(ssl.create_default_context(cafile=cafile, cadata=cadata))
+
+
+@cache
+def system_context() -> ssl.SSLContext:
+    """A context that is shared, because the system's CAs are slow to load. Do not modify it."""
+    return client_context()
+
+
+def apply_policy(context: ssl.SSLContext) -> ssl.SSLContext:
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
