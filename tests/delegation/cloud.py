@@ -12,7 +12,7 @@ from tests.real.keystone import PASSWORD, keystone
 
 SYSTEM = {"system": {"all": True}}
 RENEW_AFTER = 30 * 60
-KEYSTONE_CONF = "[auth]\nmethods = password,token,application_credential,ec2credential\n"
+KEYSTONE_CONF = "[auth]\nmethods = password,token,application_credential,ec2credential,mapped\n"
 
 
 @dataclass

@@ -128,8 +128,9 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
         await check_account(ctx.keystone.client)
         LoginWait(config.delegation.audit_directory).check()
         passed("Keystone account")
-        if warning := await ctx.keystone.endpoint_filter.warning():
-            warn(warning)
+        for optional_read in (ctx.keystone.endpoint_filter, ctx.keystone.groups):
+            if warning := await optional_read.warning():
+                warn(warning)
 
         await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
         passed("policy")

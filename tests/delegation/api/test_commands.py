@@ -2,14 +2,13 @@
 
 import asyncio
 import json
-import os
-import shlex
 import subprocess
 import sys
 
 import pytest
 import requests
 from click.testing import CliRunner
+from tests.delegation.commands import invoke
 from tests.delegation.harness import configure, spiffe_id
 from tests.delegation.workloads import harness as workloads
 from tests.real.keystone import PASSWORD
@@ -24,13 +23,6 @@ from moorage.delegation.config import load_config
 
 # openstacksdk warns about its own InfluxDB defaults whenever it reads a cloud.
 pytestmark = [pytest.mark.e2e, pytest.mark.filterwarnings("ignore:.*[Ii]nflux")]
-
-
-def invoke(line, *, stream="stdout", **env):
-    unset = dict.fromkeys(name for name in os.environ if name.startswith("OS_"))
-    result = CliRunner(env=unset | env).invoke(command, shlex.split(line), catch_exceptions=False)
-    assert result.exit_code == 0, result.output
-    return json.loads(result.stdout) if "-o json" in line else getattr(result, stream)
 
 
 @pytest.fixture

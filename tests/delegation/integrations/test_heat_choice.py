@@ -174,3 +174,12 @@ def test_the_loser_of_a_race_deletes_only_its_own_credential():
 def test_a_long_name_leaves_room_for_the_id():
     assert describe("web", None) == "Heat stack web"
     assert describe("w" * 255, "id") == f"Heat stack {'w' * 239} (id)"
+
+
+@pytest.mark.parametrize("stored", [None, TRUST])
+def test_the_owner_gets_the_notice_of_a_new_grant(stored):
+    world = World(stored)
+    grant = replace(world.create_grant(), notice="the membership lapses")
+    world.create_grant = lambda: grant
+
+    assert "the membership lapses" in renew(world, OWNER, stored, world.store)

@@ -1,30 +1,15 @@
 """The `openstack` commands for workloads, run in process against the real service."""
 
-import io
 import json
-import shlex
-from asyncio import to_thread
-from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
-import requests
 import yaml
-from keystoneauth1.identity.v3 import Token
-from keystoneauth1.session import Session
 from osc_lib.exceptions import CommandError
+from tests.delegation.commands import run
 from tests.delegation.workloads.harness import ACCOUNT, CEILING, Issuer, audience, grant, log_in, serving_keys
 
-from moorage_auth.osc import commands
-from moorage_auth.osc.client import Client
-
 pytestmark = pytest.mark.e2e
-COMMANDS = {
-    "create": commands.CreateGrant,
-    "delete": commands.DeleteGrant,
-    "list": commands.ListGrants,
-    "show": commands.ShowGrant,
-}
 
 
 @pytest.fixture
@@ -38,20 +23,6 @@ def team(cloud):
     first = cloud.user("member")
     second = cloud.user("member", project_id=first.project_id)
     return SimpleNamespace(first=first, second=second, manager=cloud.user("manager", project_id=first.project_id))
-
-
-async def run(service, user, line):
-    """Run `openstack service grant LINE`, and return its standard output and standard error."""
-    verb, *words = shlex.split(line)
-
-    with closing(requests.Session()) as http:
-        session = Session(Token(service.cloud.url, user.token, project_id=user.project_id), session=http)
-        manager = SimpleNamespace(delegation=Client(session, service.public))
-        app = SimpleNamespace(client_manager=manager, stdout=io.StringIO(), stderr=io.StringIO())
-        command = COMMANDS[verb](app, None)
-        await to_thread(command.run, command.get_parser(verb).parse_args(words))
-
-    return app.stdout.getvalue(), app.stderr.getvalue()
 
 
 def key_options(issuer, folder):

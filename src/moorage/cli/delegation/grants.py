@@ -67,7 +67,11 @@ def create(
         "expires_at": None if expires_in is None else (datetime.now(UTC) + timedelta(seconds=expires_in)).isoformat(),
         "description": description,
     }
-    print_record(cloud.request("POST", "service-grants", body={"service_grant": given(body)})["service_grant"], output)
+    created = cloud.request("POST", "service-grants", body={"service_grant": given(body)})["service_grant"]
+
+    print_record(created, output)
+    if notice := created.get("notice"):
+        print_warning(notice)
 
 
 @grant.command("list")

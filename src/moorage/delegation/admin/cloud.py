@@ -81,8 +81,9 @@ class Cloud:
             raise InputError(name, "matches several services" if found else "no such service", fix)
         return found[0]
 
-    def read_keystone(self, *path: str) -> JsonObject:
-        return self._send("GET", f"{self._catalog_url('identity').rstrip('/').removesuffix('/v3')}/v3", path)
+    def read_keystone(self, *path: str, query: JsonObject | None = None) -> JsonObject:
+        base = self._catalog_url("identity").rstrip("/").removesuffix("/v3")
+        return self._send("GET", f"{base}/v3", path, query=query)
 
     def read_heat(self, *path: str, query: JsonObject | None = None) -> JsonObject:
         return self._send("GET", self._catalog_url("orchestration").rstrip("/"), path, query=query)

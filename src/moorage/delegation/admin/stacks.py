@@ -1,4 +1,4 @@
-"""Report the Heat stacks that would lose roles under a grant, or cannot run under one."""
+"""Report the Heat stacks that would lose roles under a grant, cannot run under one, or have roles that lapse."""
 
 from __future__ import annotations
 
@@ -11,9 +11,11 @@ from keystoneauth1.exceptions import NotFound
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
+from moorage.delegation.grants.models import Lapse
 
 from .cloud import Cloud
 from .heat_templates import Finding, needs_trust
+from .lapses import OwnerLapses
 from .trusts import read_trusts, user_name
 
 
@@ -30,11 +32,13 @@ def trusts_of(cloud: Cloud, trustee: str) -> list[JsonObject]:
 def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Collection[str]) -> list[JsonObject]:
     stacks = _list_stacks(cloud)
     lost = lost_roles(stacks, trusts, ceiling)
+    lapses = OwnerLapses(cloud, trusts)
 
     rows = []
     for stack in stacks:
+        lapse = lapses.of(stack["project"], stack["stack_owner"])
         with suppress(NotFound):  # just deleted
-            rows.append(_row(stack, lost[stack["id"]], _search_templates(cloud, stack)))
+            rows.append(_row(stack, lost[stack["id"]], _search_templates(cloud, stack), lapse))
     return [row for row in rows if row["notes"]]
 
 
@@ -82,13 +86,16 @@ def _search_templates(cloud: Cloud, stack: JsonObject) -> list[Finding]:
     return needs_trust(read("template"), read("files"), [read("environment").get("resource_registry", {})])
 
 
-def _row(stack: JsonObject, roles: list[str], findings: Sequence[Finding]) -> JsonObject:
+def _row(stack: JsonObject, roles: list[str], findings: Sequence[Finding], lapse: Lapse | None) -> JsonObject:
     always = [finding.subject for finding in findings if finding.always]
     conditional = [finding for finding in findings if finding.subject not in always]
 
     notes = [f"Heat may not hold {role}" for role in roles]
     notes += [str(finding) for finding in findings if finding.always]
     notes += [f"{finding} (only with reauthentication_auth_method = trusts)" for finding in conditional]
+    if lapse:
+        notes.append(lapse.notice)
+
     return {
         "stack_id": stack["id"],
         "stack_name": stack["stack_name"],
@@ -97,5 +104,6 @@ def _row(stack: JsonObject, roles: list[str], findings: Sequence[Finding]) -> Js
         "lost_roles": roles,
         "needs_trust": always,
         "needs_trust_with_reauthentication": [finding.subject for finding in conditional],
+        "membership_lapses": lapse is not None,
         "notes": notes,
     }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from datetime import datetime
 
 from aiohttp import web
 
@@ -24,6 +25,10 @@ class Grant(models.Grant):
     """The setting or the change in Keystone that keeps an enabled grant from working until it is reverted."""
     grantee_name: str | None = None
     """A workload's name, or a service's current display name even if it is disabled. The ETag does not cover it."""
+    membership_expires_at: datetime | None = None
+    """The last known end of the federated group membership that a role depends on. The ETag does not cover it."""
+    notice: str | None = None
+    """Text to show to the grantor if a role depends on such a membership."""
 
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
@@ -84,7 +89,10 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
 
     views = []
     for grant in grants:
-        view = grant.model_dump(mode="json", exclude={"loss"})
+        view = grant.model_dump(mode="json", exclude={"loss", "federation"})
+        lapse = grant.federation.lapse if grant.enabled and grant.federation else None
+        view["membership_expires_at"] = lapse.model_dump(mode="json")["at"] if lapse else None
+        view["notice"] = lapse.notice if lapse else None
         view["paused_reason"] = paused.get(grant.id)
         view["grantee_name"] = names.get(grant.grantee_client_id or "")
         view["links"] = {"self": f"{url}/{grant.id}"}

@@ -18,6 +18,7 @@ from moorage.delegation.store.base import Transaction
 from moorage.delegation.workloads.rules import MAX_GRANTS_PER_NAME, build_grantee, within_ceiling
 
 from . import rules
+from .federation import read_federation
 from .lifecycle import disable_expired, may_grant_to_workloads
 from .models import ClientGrantee, CreatedVia, Grant, GrantCreate, Grantee, Target, UserGrantee
 from .repository import enabled_counter, new_grant_id, project_counter
@@ -63,6 +64,8 @@ async def create_grant(
         created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),
     )
     await ctx.policy.enforce("service_grant:create", caller, grant.attributes())
+    grant = grant.model_copy(update={"federation": await read_federation(ctx.keystone, grant, access)})
+
     await ctx.writability.require_room()
     await ctx.keys.ensure(grant.domain_id)
     earlier: Grant | None = None

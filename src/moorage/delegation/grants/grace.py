@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from moorage.delegation.identity.models import Access
 
 from .models import DisabledReason, Grant, Loss
-from .rules import Refusal
+from .rules import LAPSED, Refusal
 
 MISSING_GRACE: Final = 86400
 """Seconds. A misconfigured directory or an older Keystone database hides users and projects that still exist."""
@@ -35,9 +35,15 @@ def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: i
     if result.pause_as is None:
         return Verdict() if sweeping else Verdict(disable_as=result.disable_as)
 
-    loss = Loss(reason=result.pause_as, missing=result.missing, disables=bool(result.disable_as), since=now)
+    loss = Loss(
+        reason=result.pause_as,
+        missing=result.missing,
+        disables=bool(result.disable_as),
+        since=now,
+        lapsed=result == LAPSED,
+    )
     if grant.loss and grant.loss.cause == loss.cause:  # another cause starts a grace period of its own
-        loss = grant.loss
+        loss = grant.loss.model_copy(update={"lapsed": loss.lapsed})
     if not (sweeping or loss.confirmed_at):
         loss = loss.model_copy(update={"confirmed_at": now})
 

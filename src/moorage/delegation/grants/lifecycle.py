@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import AsyncIterable, Collection
+from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
+from typing import NamedTuple
 
 import structlog
 
@@ -21,12 +23,18 @@ from moorage.delegation.store.base import Transaction, transact
 from moorage.delegation.workloads.models import WorkloadGrantee
 from moorage.delegation.workloads.rules import paused_reason, within_ceiling
 
+from .federation import has_lapsed, read_federation
 from .grace import judge
-from .models import DisabledReason, Grant, Loss
+from .models import DisabledReason, Federation, Grant, Loss
 from .repository import ALL_GRANTS, index
-from .rules import Refusal, check_record, evaluate, permanent, suspended
+from .rules import LAPSED, ROLES_LOST, Refusal, check_record, evaluate, permanent, suspended
 
 _log = structlog.get_logger(__name__)
+
+
+class _Reading(NamedTuple):
+    result: Access | Refusal
+    federation: Federation | None
 
 
 async def granted_access(ctx: Context, grant: Grant, ceiling: Collection[str]) -> Access | Refusal:
@@ -36,20 +44,24 @@ async def granted_access(ctx: Context, grant: Grant, ceiling: Collection[str]) -
             await disable(ctx, grant, refusal.disable_as)
         return refusal
 
-    result = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.get())
-    return await _update_state(ctx, grant, ceiling, result, sweeping=False)
+    reading = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.get())
+    return await _update_state(ctx, grant, ceiling, reading, sweeping=False)
 
 
 async def _update_state(
-    ctx: Context, grant: Grant, ceiling: Collection[str], result: Access | Refusal, *, sweeping: bool
+    ctx: Context, grant: Grant, ceiling: Collection[str], reading: _Reading, *, sweeping: bool
 ) -> Access | Refusal:
     """Pause, resume or disable a grant according to what Keystone returned."""
+    result, federation = reading
     grace_period = ctx.config.delegation.grace_period
     verdict = judge(grant, result, utcnow(), grace_period, sweeping=sweeping)
     if verdict.disable_as or (verdict.grace_end and verdict.loss != grant.loss):
         # Disabling cannot be undone, so one response from a lagging replica is not enough.
-        result = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.refresh())
+        result, federation = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.refresh())
         verdict = judge(grant, result, utcnow(), grace_period, sweeping=sweeping)
+
+    with suppress(Unavailable):  # the next check writes again
+        await ctx.grants.record_federation(grant, federation)
 
     if verdict.disable_as:
         await disable(ctx, grant, verdict.disable_as)
@@ -78,13 +90,24 @@ async def _record_loss(ctx: Context, grant: Grant, loss: Loss | None) -> None:
 
     if changed and loss is None:
         _log.info("grant_resumed", grant_id=grant.id)
-    elif changed and loss and grant.loss is None:
-        _log.info("grant_paused", grant_id=grant.id, reason=loss.reason)
-        metrics.GRANTS_PAUSED.labels(loss.reason).inc()
+    elif changed and loss and (grant.loss is None or grant.loss.lapsed != loss.lapsed):
+        _log.info("grant_paused", grant_id=grant.id, reason=loss.paused_reason)
+        metrics.GRANTS_PAUSED.labels(loss.paused_reason).inc()
 
 
-async def _read_access(ctx: Context, grant: Grant, ceiling: Collection[str], implied: ImpliedRoles) -> Access | Refusal:
+async def _read_access(ctx: Context, grant: Grant, ceiling: Collection[str], implied: ImpliedRoles) -> _Reading:
     access = await ctx.keystone.access(grant.subject)
+    federation = await read_federation(ctx.keystone, grant, access)
+
+    result = await _reduce_access(ctx, grant, access, ceiling, implied)
+    if result == ROLES_LOST and await has_lapsed(ctx.keystone, grant, federation, implied):
+        result = LAPSED
+    return _Reading(result, federation)
+
+
+async def _reduce_access(
+    ctx: Context, grant: Grant, access: Access, ceiling: Collection[str], implied: ImpliedRoles
+) -> Access | Refusal:
     roles = evaluate(grant, access, implied, ceiling, ctx.config.delegation)
     if isinstance(roles, Refusal):
         return roles
@@ -147,14 +170,20 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
 
     If Keystone cannot read a user, check the others before raising Unavailable.
     """
-    results: dict[object, Access | Refusal] = {}
+    results: dict[object, _Reading] = {}
     failures: dict[str, Unavailable] = {}
     async for grant in grants:
         if check_record(grant, time.time()) or grant.grantor_user_id in failures:
             continue
 
         implied = await ctx.keystone.implied_roles.get()  # ends the loop if all of Keystone is down
-        authority = (grant.subject, *grant.role_ids, grant.created_via.app_cred_id, grant.workload and grant.id)
+        authority = (
+            grant.subject,
+            *grant.role_ids,
+            grant.created_via.app_cred_id,
+            grant.workload and grant.id,
+            grant.federation,
+        )
         try:
             if authority not in results:
                 results[authority] = await _read_access(ctx, grant, (), implied)

@@ -22,6 +22,7 @@ PausedReason: TypeAlias = Literal[
     "role_above_ceiling",
     "workloads_off",
     "issuer_not_accepted",
+    "membership_lapsed",
     LossReason,
 ]
 Status: TypeAlias = Literal["active", "paused", "disabled"]
@@ -62,10 +63,39 @@ class Loss(Record):
     since: datetime
     confirmed_at: datetime | None = None
     """When a request or notification first found it. Unset if only the sweep has."""
+    lapsed: bool = False
+    """Whether a federated login would end it. This is not a `reason`, because older releases could not parse one."""
+
+    @property
+    def paused_reason(self) -> PausedReason:
+        return "membership_lapsed" if self.lapsed else self.reason
 
     @property
     def cause(self) -> tuple[LossReason, Missing | None, bool]:
         return self.reason, self.missing, self.disables
+
+
+class Lapse(Record):
+    """The end of the federated group membership that a role depends on."""
+
+    at: datetime | None
+    """Unset if Keystone does not show it."""
+
+    @property
+    def notice(self) -> str:
+        when = f"at {self.at:%Y-%m-%dT%H:%M:%SZ}" if self.at else "some time after each login"
+        return (
+            f"the user's roles depend on a single sign-on group membership that lapses {when}, and are then unusable"
+            " until the next login. For unattended use, ask an administrator for a direct role assignment"
+        )
+
+
+class Federation(Record):
+    """The last known state of a federated grantor."""
+
+    group_ids: tuple[str, ...] | None = None
+    """The groups that a login maps them to. Unset if the memberships lapsed before any check recorded them."""
+    lapse: Lapse | None = None
 
 
 class Grant(Record):
@@ -94,6 +124,8 @@ class Grant(Record):
     """The same for the project."""
     loss: SkipJsonSchema[Loss | None] = None
     """The API shows only its reason. Older releases ignore this field, and drop it when they write the record."""
+    federation: SkipJsonSchema[Federation | None] = None
+    """The API shows only its lapse. Older releases drop this field too, and the next check fills it in again."""
 
     @computed_field  # type: ignore[prop-decorator]
     @property

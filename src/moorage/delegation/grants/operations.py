@@ -42,7 +42,7 @@ async def grantee_clients(ctx: Context, grants: Sequence[Grant]) -> dict[str, Cl
 
 async def paused_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
     """Return by grant ID why an enabled grant cannot be redeemed. A loss comes first, since it can become permanent."""
-    losses = {grant.id: grant.loss.reason for grant in grants if grant.enabled and grant.loss}
+    losses = {grant.id: grant.loss.paused_reason for grant in grants if grant.enabled and grant.loss}
     return {**await _client_reasons(ctx, grants), **await _workload_reasons(ctx, grants), **losses}
 
 

@@ -31,7 +31,7 @@ from moorage.delegation.models import Record
 from moorage.delegation.store.base import Store, Transaction, iterate
 from moorage.delegation.workloads.models import WorkloadId
 
-from .models import Grant
+from .models import Federation, Grant
 
 ALL_GRANTS: Final = "grant/"
 IN_GRACE: Final = "grant-grace/"
@@ -224,8 +224,12 @@ class GrantRepository:
         if (grant.grantor_name, grant.project_name) != (grantor_name, project_name):
             await self._annotate(grant.id, grantor_name=grantor_name, project_name=project_name)
 
+    async def record_federation(self, grant: Grant, federation: Federation | None) -> None:
+        if grant.federation != federation:
+            await self._annotate(grant.id, federation=federation)
+
     async def _annotate(self, grant_id: str, **fields: object) -> None:
-        """Update fields that are only displayed, unless another write gets there first."""
+        """Update fields that a later check or use writes again, unless another write gets there first."""
         transaction = Transaction()
         if grant := await self.get(grant_id, transaction):
             transaction.put(record_key(grant_id), grant.model_copy(update=fields).to_bytes())

@@ -36,6 +36,8 @@ class Refusal:
             fix = f"it is only paused, and works again if that is reverted before {self.grace_end.isoformat()}"
         if self.cause == "role_above_ceiling":
             fix = "the grantee may hold none of its roles; it works again once an administrator raises the ceiling"
+        if self.cause == LAPSED.cause:
+            fix = "it is only paused until the grantor's next single sign-on; a direct role assignment prevents this"
         return ApiError(403, "grant_disabled", f"the grant is disabled ({self.cause}); {fix}")
 
 
@@ -49,6 +51,10 @@ def _lost(reason: Literal["role_lost", "grantor_disabled"], missing: Missing | N
 
 def suspended(reason: LossReason) -> Refusal:
     return Refusal(reason, pause_as=reason)
+
+
+ROLES_LOST: Final = _lost("role_lost")
+LAPSED: Final = Refusal("membership_lapsed", pause_as="role_lost")
 
 
 def check_not_delegated(caller: Caller, options: DelegationOptions) -> None:
@@ -156,7 +162,7 @@ def evaluate(
         return Refusal("foreign_domain")
     held = effective_roles(expand(grant.role_ids, implied), access.roles, ())
     if not held:
-        return _lost("role_lost")
+        return ROLES_LOST
     return effective_roles(held, held, ceiling) or Refusal("role_above_ceiling")
 
 

@@ -23,6 +23,7 @@ from moorage.openstack.identity.errors import IdentityError, NotFound
 from moorage.openstack.identity.requests import quoted
 
 from .disabled_projects import MAX_LENGTH, DisabledProjects
+from .groups import Groups
 from .models import (
     Access,
     ApplicationCredential,
@@ -38,6 +39,8 @@ from .models import (
     Service,
     User,
     UserOnProject,
+    is_complete,
+    role_sources,
 )
 from .projects import EndpointFilter, Projects
 from .reads import Cached, SharedReads
@@ -59,6 +62,7 @@ class Keystone:
         self.services = Cached(lambda: self._pages(Service, "services", {}), max_age=60)
         self.endpoints = Cached(lambda: self._pages(Endpoint, "endpoints", {}), max_age=60)
         self.endpoint_filter = EndpointFilter(client, self._request)
+        self.groups = Groups(client, self._request)
         self.projects = Projects(client, self._request)
 
     async def access(self, subject: UserOnProject) -> Access:
@@ -77,7 +81,9 @@ class Keystone:
             )
         if rows is None and user and project:
             raise Unavailable("Keystone", "role assignments of an existing user and project were not found")
-        return Access(user, user_domain, project, project_domain, {row.role.id: row.role.name for row in rows or ()})
+
+        roles = {row.role.id: row.role.name for row in rows or ()}
+        return Access(user, user_domain, project, project_domain, roles, role_sources(rows or ()))
 
     def user(self, user_id: str) -> Awaitable[User | None]:
         return self._find(User, "/users", "user", user_id)
@@ -184,7 +190,7 @@ class Keystone:
     async def _list(self, model: type[M], path: str, member: str, query: Mapping[str, str]) -> list[M]:
         """Read a list that must fit in one response."""
         body = await self.client.call("GET", path, params=list(query.items()))
-        if not isinstance(body.get(member), list) or body.get("truncated") or (body.get("links") or {}).get("next"):
+        if not isinstance(body.get(member), list) or not is_complete(body):
             raise Unavailable("Keystone", f"GET {path} did not return a complete list")
         return [model.model_validate(item) for item in body[member]]
 

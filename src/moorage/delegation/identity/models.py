@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Annotated, Any, TypeAlias
 
@@ -16,6 +18,12 @@ Roles: TypeAlias = Mapping[str, str]
 """Role names by ID."""
 ImpliedRoles: TypeAlias = Mapping[str, frozenset[str]]
 """The IDs that each role ID directly implies."""
+RoleSources: TypeAlias = Mapping[str, set[str | None]]
+"""By role ID, the groups through which a user has the role. None stands for a direct assignment."""
+
+
+def is_complete(listing: Mapping[str, Any]) -> bool:
+    return not (listing.get("truncated") or (listing.get("links") or {}).get("next"))
 
 
 class Reference(Record):
@@ -38,6 +46,8 @@ class User(Named):
     enabled: StrictBool = True
     """Keystone omits it for a directory user without the attribute, and treats that user as enabled."""
     domain_id: str
+    federated: tuple[Any, ...] = ()
+    """One entry per identity provider. Keystone omits it for other users."""
 
     @field_validator("enabled", mode="before")
     @classmethod
@@ -68,10 +78,34 @@ class AssignmentScope(Record):
     project: AssignedProject
 
 
+class AssignmentLinks(Record):
+    membership: str = ""
+
+
 class RoleAssignment(Record):
     role: Named
     user: Reference
     scope: AssignmentScope
+    links: AssignmentLinks = AssignmentLinks()
+
+    @property
+    def group_id(self) -> str | None:
+        """An effective assignment names its group only in this link."""
+        match = re.search(r"/groups/([^/]+)/users/[^/]+$", self.links.membership)
+        return match[1] if match else None
+
+
+def role_sources(assignments: Iterable[RoleAssignment]) -> RoleSources:
+    sources = defaultdict(set)
+    for assignment in assignments:
+        sources[assignment.role.id].add(assignment.group_id)
+    return dict(sources)
+
+
+class Membership(Reference):
+    """A group of a user. Keystone lists it twice if the user is both a permanent and a mapped member."""
+
+    membership_expires_at: Timestamp | None
 
 
 class RoleInference(Record):
@@ -152,6 +186,7 @@ class Access:
     project: Project | None
     project_domain: Domain | None
     roles: Roles
+    sources: RoleSources = field(default_factory=dict)
 
     @property
     def enabled(self) -> bool:

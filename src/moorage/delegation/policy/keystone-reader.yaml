@@ -9,6 +9,7 @@
 "identity:list_domain_roles": "rule:delegation_reader"
 "identity:list_endpoints": "rule:delegation_reader"
 "identity:list_endpoints_for_project": "rule:delegation_reader"
+"identity:list_groups_for_user": "rule:delegation_reader or (role:reader and domain_id:%(target.user.domain_id)s) or user_id:%(user_id)s"
 "identity:list_projects": "rule:delegation_reader or (role:reader and domain_id:%(target.domain_id)s)"
 "identity:list_role_assignments": "rule:delegation_reader or (role:reader and domain_id:%(target.domain_id)s and not None:%(target.domain_id)s)"
 "identity:list_role_inference_rules": "rule:delegation_reader"

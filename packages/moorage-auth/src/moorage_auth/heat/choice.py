@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from moorage_auth.exceptions import Unavailable
@@ -20,6 +20,8 @@ class Credential:
     """A trust's ID or a grant's reference."""
     user_id: str
     project_id: str
+    notice: str = field(default="", compare=False)
+    """The delegation service's warning about a new grant."""
 
     @property
     def is_grant(self) -> bool:
@@ -85,6 +87,15 @@ def renew(issuer: Issuer, request: Request, stored: Credential | None, store: Ca
 
 def choose(issuer: Issuer, request: Request, stored: Credential | None = None) -> Choice:
     """Any new credential in the result has been redeemed once."""
+    choice = _choose(issuer, request, stored)
+    if choice.new is None or not choice.new.notice:
+        return choice
+
+    notices = [choice.notice, f"The stack's grant can pause: {choice.new.notice}"]
+    return Choice(choice.new, ". ".join(filter(None, notices)))
+
+
+def _choose(issuer: Issuer, request: Request, stored: Credential | None) -> Choice:
     if stored is None:
         return _choose_new(issuer, request)
 

@@ -50,13 +50,13 @@ class HeatIssuer:
 
     def create_grant(self) -> Credential:
         with _attempt("create a grant"):
-            reference = grant_client(self._context).create(
+            reference, notice = grant_client(self._context).create_with_notice(
                 self._session.get_token(),
                 self._project_id,
                 roles=CONF.trusts_delegated_roles,
                 description=self._description,
             )
-        return Credential(str(reference), self._user_id, self._project_id)
+        return Credential(str(reference), self._user_id, self._project_id, notice)
 
     def create_trust(self) -> Credential:
         if not trustee().password:

@@ -109,6 +109,9 @@ class CreateGrantForm(ServiceForm):
             expires_at=day and timezone.make_aware(datetime.combine(day, time())).isoformat(),
             description=data["description"] or None,
         )
+        if notice := grant.get("notice"):
+            messages.warning(self.request, notice)
+
         return str(_("Created the grant %(id)s for %%s.") % {"id": grant["id"]})
 
 

@@ -24,6 +24,7 @@ _DISABLED: Final = {
 _PAUSED: Final = {
     "role_lost": _("Paused: the user lacks these roles, or the project is missing"),
     "grantor_disabled": _("Paused: the user or their domain is disabled or missing"),
+    "membership_lapsed": _("Paused: the user's group membership lapsed, and their next single sign-on renews it"),
     "project_disabled": _("Paused: the project or its domain is disabled"),
     "client_disabled": _("Paused: the service is disabled"),
     "service_grants_off": _("Paused: the service may not use grants"),

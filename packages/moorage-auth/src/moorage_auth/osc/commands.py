@@ -76,6 +76,7 @@ def _fields(grant: Json, service_names: dict[str, str]) -> Json:
         "created_at",
         "expires_at",
         "last_redeemed_at",
+        "membership_expires_at",
     )
     return {
         "id": grant["id"],
@@ -161,6 +162,9 @@ class CreateGrant(command.ShowOne):
             if workload and (advice := workload_advice.after_refusal(str(error), workload)):
                 raise CommandError(f"{error}\n{advice}") from None
             raise
+
+        if notice := grant.get("notice"):
+            self.app.stderr.write(f"Warning: {notice}.\n")
 
         fields = _fields(grant, names)
         if workload:
