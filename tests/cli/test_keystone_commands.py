@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 import yaml
+from tests.docs.commands import PAGES, ROOT
 from tests.e2e.cloud import cloud
 
 from moorage.app.keystone_manage import manage_job
@@ -69,6 +72,43 @@ def test_a_cluster_internal_endpoint_gets_a_note(moorage, kubeconfig):
     assert "kubectl -n internal port-forward service/keystone 5000" in done.stderr
     assert "kubectl -n internal port-forward service/cinder 8776" in done.stderr
     assert "touch" not in done.stderr
+
+
+@pytest.fixture
+def shell(kubeconfig, tmp_path):
+    """Run a script in the folder `work` of a home that has a clouds.yaml."""
+    (tmp_path / "work").mkdir()
+    (tmp_path / ".config/openstack").mkdir(parents=True)
+    (tmp_path / ".config/openstack/clouds.yaml").write_text("clouds: {prod: {}}")
+    env = {"HOME": tmp_path, "KUBECONFIG": kubeconfig, "PATH": f"{Path(sys.executable).parent}:{os.defpath}"}
+
+    def run(script):
+        return subprocess.run(["bash", "-ec", script], cwd=tmp_path / "work", env=env, capture_output=True, text=True)
+
+    return run
+
+
+def test_documented_commands_keep_the_readers_clouds(shell, tmp_path):
+    own = tmp_path / "work/clouds.yaml"
+    own.write_text("clouds: {staging: {}}")
+    pages = [(ROOT / page).read_text() for page in (*PAGES, "docs/reference/commands.md")]
+    lines = {line.removeprefix("  Example:  ") for page in pages for line in page.splitlines()}
+    documented = [line for line in lines if "keystone credentials -n" in line and "`" not in line]
+
+    done = shell("\n".join(documented).replace("-n openstack", "-n public"))
+
+    assert own.read_text() == "clouds: {staging: {}}"
+    assert (tmp_path / ".config/openstack/clouds.yaml").read_text() == "clouds: {prod: {}}"
+    assert "touch" not in done.stdout + done.stderr
+    saved = shell(f'{done.stdout}cat "$OS_CLIENT_CONFIG_FILE"').stdout
+    assert yaml.safe_load(saved)["clouds"]["moorage"]["auth"]["password"] == PASSWORD
+
+
+def test_out_does_not_hide_the_clouds_in_the_home(shell, tmp_path):
+    done = shell("moorage keystone credentials -n public --out clouds.yaml")
+
+    assert (done.returncode, os.listdir(tmp_path / "work")) == (2, [])
+    assert f"could hide {tmp_path}/.config/openstack/clouds.yaml" in done.stderr
 
 
 def test_a_shell_reads_the_password_of_an_openrc_as_text(moorage, kubeconfig, tmp_path):

@@ -142,8 +142,9 @@ class Cluster:
 
     def write_values(self, **values):
         """Write the guide's values file, with further values."""
-        self.follow("2. Install the chart")
         file = self.folder / "moorage-values.yaml"
+        file.unlink(missing_ok=True)  # the guide keeps an existing one
+        self.follow("2. Install the chart")
         file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | values))
 
     def is_installed(self):

@@ -23,6 +23,7 @@ def test_page_commands_succeed(tmp_path):
     export, checkout = tmp_path / "export", copy(tmp_path)
     export.mkdir()
     export.chmod(0o1777)
+    (checkout / "clouds.yaml").symlink_to("moorage-clouds.yaml")  # for the checks between the commands
     openstack = VolumeClient(OpenStackClient(environment() / "bin" / "openstack", checkout))
     with (
         ceph(tmp_path / "ceph") as cluster,

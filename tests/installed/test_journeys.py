@@ -4,7 +4,7 @@ import json
 
 import pytest
 import yaml
-from tests.docs.commands import ONE_MACHINE, blocks
+from tests.docs.commands import ONE_MACHINE, blocks, commands
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -15,6 +15,12 @@ LOGIN = START[START.index("curl ") :]
 
 def user_of(output):
     return json.loads(output.splitlines()[-1])["token"]["user"]
+
+
+def saved_credentials(shell):
+    [save] = [command for command in commands(ONE_MACHINE) if "keystone credentials" in command]
+    shell(f"{save} --kubeconfig data/kubeconfig")
+    return (shell.home / "moorage-clouds.yaml").read_text()
 
 
 def post(shell, path, body):
@@ -29,12 +35,16 @@ def admin_login(shell, password):
 
 
 def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
-    first = shell(START)
-    fry, credentials = user_of(first), (shell.home / "clouds.yaml").read_text()
+    own_clouds = shell.home / "clouds.yaml"
+    own_clouds.write_text("clouds: {prod: {}}")
+
+    fry = user_of(shell(START))
+    credentials = saved_credentials(shell)
     assert (fry["name"], fry["domain"]["name"]) == ("fry", "planetexpress")
 
     assert user_of(shell(START)) == fry
-    assert (shell.home / "clouds.yaml").read_text() == credentials
+    assert saved_credentials(shell) == credentials
+    assert own_clouds.read_text() == "clouds: {prod: {}}"
     shell("moorage backup backup.tar.gz --data data")
 
     shell(STOP + STOP)

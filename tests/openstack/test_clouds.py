@@ -81,6 +81,11 @@ def test_harmless_oddities_are_accepted(encoding):
     assert auth_of(text, encoding=encoding)["password"] == "123456"
 
 
+def test_unknown_cloud_names_the_variable_that_chose_the_file():
+    with pytest.raises(InputError, match="unset OS_CLIENT_CONFIG_FILE"):
+        auth_of(HORIZON, name="other")
+
+
 def test_variable_completes_the_entry(monkeypatch, caplog):
     monkeypatch.setenv("OS_PASSWORD", "a{b")
     auth = auth_of(HORIZON)

@@ -207,7 +207,7 @@ def _origin(files: Sequence[clouds_file.CloudsFile], name: str | None) -> str:
 def _unknown_cloud(name: str, files: Sequence[clouds_file.CloudsFile]) -> InputError:
     named = _variable("client_config_file")
     if not files or (named and not os.access(named, os.R_OK)):
-        fix = "Put clouds.yaml in this folder or in ~/.config/openstack, or name it in OS_CLIENT_CONFIG_FILE"
+        fix = "Put clouds.yaml in ~/.config/openstack, or name it in OS_CLIENT_CONFIG_FILE"
         return InputError(named or "clouds.yaml", f"no such readable file, so cloud {name} was not found", fix)
 
     names = sorted({found for file in files for found in file.written.get("clouds", ())}, key=str)
@@ -215,6 +215,8 @@ def _unknown_cloud(name: str, files: Sequence[clouds_file.CloudsFile]) -> InputE
         return InputError(files[0].path, f"the name of clouds.{name} is not read as text", "Put it in quotes")
     listed = printable(", ".join(map(str, names[:_MAX_NAMES])))
     fix = f"Its entries are: {listed}" if names else "Indent the entry below a line `clouds:`"
+    if named and names:
+        fix += ". To use your other clouds, unset OS_CLIENT_CONFIG_FILE"
     return InputError(files[0].path, f"cloud {name} was not found", fix)
 
 

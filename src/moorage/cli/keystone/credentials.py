@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import shlex
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -16,16 +18,22 @@ if TYPE_CHECKING:
 @click.command("credentials", short_help="Print a clouds.yaml or openrc for the administrator.")
 @click.argument("name", required=False, help="Name of the Keystone. Default: the only one.")
 @click.option("--format", "form", type=click.Choice(["clouds", "openrc"]), default="clouds", help="Output format.")
+@click.option("--out", type=click.Path(path_type=Path), help="Write a private file, and print the commands to use it.")
 @namespace_option
 @kubeconfig_option
 @context_option
-def command(name: str | None, form: str, namespace: str | None, kubeconfig: str | None, context: str | None) -> None:
+def command(
+    name: str | None, form: str, out: Path | None, namespace: str | None, kubeconfig: str | None, context: str | None
+) -> None:
     """Print a clouds.yaml or openrc for the administrator.
 
     The output contains the password. The cloud in clouds.yaml is named `moorage`. In one-machine mode, the endpoints
     of Keystone and Cinder are addresses that this host reaches; on Kubernetes they are the public endpoints.
 
-    Example:  moorage keystone credentials -n openstack > clouds.yaml
+    --out replaces only an unedited file that it wrote, and refuses a name that could hide your own clouds.yaml.
+
+    \b
+    Example:  moorage keystone credentials -n openstack --out ~/moorage-clouds.yaml
     """
     from moorage.app.credentials import Credentials, clouds_yaml, openrc, read_credentials
     from moorage.app.keystone_lookup import find_keystone
@@ -36,5 +44,21 @@ def command(name: str | None, form: str, namespace: str | None, kubeconfig: str 
     credentials = with_client(Target(kubeconfig, context, namespace), read)
     for note in credentials.notes:
         click.echo(f"note: {note}", err=True)
-    # color=True keeps click from removing escape sequences, which a password may contain.
-    click.echo((openrc if form == "openrc" else clouds_yaml)(credentials), nl=False, color=True)
+
+    text = (openrc if form == "openrc" else clouds_yaml)(credentials)
+    if out:
+        _save(out.expanduser().absolute(), text, form)
+    else:
+        # color=True keeps click from removing escape sequences, which a password may contain.
+        click.echo(text, nl=False, color=True)
+
+
+def _save(path: Path, text: str, form: str) -> None:
+    from moorage.app.credentials import CLOUD
+    from moorage.app.credentials_file import save_credentials
+
+    save_credentials(path, text)
+
+    quoted = shlex.quote(str(path))
+    click.echo(f"wrote {path}. To switch one shell from your other clouds to this one, run:", err=True)
+    click.echo(f". {quoted}" if form == "openrc" else f"export OS_CLIENT_CONFIG_FILE={quoted} OS_CLOUD={CLOUD}")
