@@ -75,7 +75,7 @@ async def test_clients_grants_keys_and_audit(service, alice, run):
     assert svid in await run("client list")
     for line in ("client list", "key rotate"):
         with pytest.raises(RefusedError, match="not its name"):
-            await run(f"{line} --domain Default")
+            await run(f"{line} --domain Nowhere")
     assert svid in await run("client show aodh")
     grant = await run("grant create aodh --expires-in 2h -o json", alice)
     assertion = invoke(f"dev-svid {svid} {config} --audience {service.public}/v4/oauth2/default/token").strip()

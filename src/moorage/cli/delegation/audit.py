@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -15,6 +16,7 @@ import click
 
 from moorage.cli.options import output_option
 from moorage.cli.output import print_warning
+from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 
 from .options import config_option, names_option, print_records
@@ -46,9 +48,9 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
     help="Audit directory of a node. Repeatable. Default: this node's.",
 )
 @click.option("--grant", help="Only events of the grant with this ID.")
-@click.option("--user", help="Only events by or on behalf of the user with this ID.")
-@click.option("--client", help="Only events of the service with this client ID.")
-@click.option("--workload", metavar="PROJECT_ID/NAME", help="Only events of this workload.")
+@click.option("--user", help="Only events by or on behalf of the user with this name or ID.")
+@click.option("--client", help="Only events of the service with this name, client ID or SPIFFE ID.")
+@click.option("--workload", metavar="PROJECT/NAME", help="Only events of this workload.")
 @click.option(
     "--since",
     metavar="TIME",
@@ -58,7 +60,7 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
 @click.option("--until", metavar="TIME", callback=_parse_time, help="Only events before this time.")
 @click.option("--limit", type=click.IntRange(min=0), default=100, help="Show the last N events; 0 shows all.")
 @names_option
-@click.option("--os-cloud", help="With names: entry of clouds.yaml with which to look up those of users.")
+@click.option("--os-cloud", help="Entry of clouds.yaml with which to look up names.")
 @output_option
 def audit(
     config_path: Path,
@@ -94,15 +96,36 @@ def audit(
 
     config = load_config(config_path)
     key = MasterKey(config.storage.master_key_file).audit_keys
-    required = set(filter(None, ids.values()))
-    coverage = Coverage()
-    events = read_events(directories or [config.delegation.audit_directory], key, Period(since, until), coverage)
-    matching = list(deque((event for event in events if required <= involved_ids(event)), maxlen=limit or None))
+    filters = {name: value for name, value in ids.items() if value}
+    if config.spiffe and filters.get("client", "").startswith("/"):  # as the table shows it
+        filters["client"] = f"spiffe://{config.spiffe.trust_domain}{filters['client']}"
+
+    def search(required: set[str]) -> tuple[list[JsonObject], set[str], Coverage]:
+        """Return the matching events, and the required IDs that any event has."""
+        coverage = Coverage()
+        matching: deque[JsonObject] = deque(maxlen=limit or None)
+        logged = set()
+
+        for event in read_events(
+            directories or [config.delegation.audit_directory], key, Period(since, until), coverage
+        ):
+            found = required & involved_ids(event)
+            logged |= found
+            if found == required:
+                matching.append(event)
+        return list(matching), logged, coverage
+
+    # The log comes first, so that IDs need no Keystone, and still work for what was deleted.
+    matching, logged, coverage = search(set(filters.values()))
+    unlogged = {name: value for name, value in filters.items() if value not in logged and name != "grant"}
+    if resolved := _resolve_names(unlogged, os_cloud, config.oauth2.public_endpoint):
+        matching, _, coverage = search(set((filters | resolved).values()))
+
     retained = max(coverage.kept_from.values(), default=date.min).isoformat()
     if not (since or until) and (missing := [name for name in coverage.incomplete_segments() if name >= retained]):
         click.echo(f"warning: files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl", err=True)
-    if required and not matching:
-        click.echo("No events match. The filters take IDs, not names.", err=True)
+    if filters and not matching:
+        click.echo("No events match.", err=True)
 
     if not names or output == "json":
         _print_events(matching, output, {}, lambda id: id)
@@ -114,6 +137,34 @@ def audit(
     services = service_names(actor for event in matching for actor in _actors(event))
     with connect(os_cloud, None) if os_cloud else nullcontext() as cloud:
         _print_events(matching, output, services, KeystoneNames(cloud, print_warning).user)
+
+
+def _resolve_names(filters: Mapping[str, str], os_cloud: str | None, endpoint: str) -> dict[str, str]:
+    """Return IDs for the filters that are names."""
+    from moorage.delegation.admin.lookup import looks_like_id
+
+    def is_id(text: str) -> bool:
+        return text.startswith("spiffe://") or looks_like_id(text.partition("/")[0])
+
+    named = {name: text for name, text in filters.items() if not is_id(text)}
+    if not named:
+        return {}
+    if not (os_cloud or os.environ.get("OS_CLOUD") or os.environ.get("OS_AUTH_URL")):
+        name, text = named.popitem()
+        raise InputError(f"--{name}", f"no event has the ID {text!r}", "To look it up as a name, pass --os-cloud")
+
+    from moorage.delegation.admin.cloud import connect
+
+    with connect(os_cloud, os.environ.get("OS_DELEGATION_ENDPOINT") or endpoint) as cloud:
+        lookup = cloud.lookup(grants={})
+        if "user" in named:
+            named["user"] = lookup.user("--user", named["user"])
+        if "client" in named:
+            named["client"] = lookup.service("--client", named["client"])
+        if "workload" in named:
+            project_id, name = lookup.workload(named["workload"], None, None)
+            named["workload"] = f"{project_id}/{name}"
+    return named
 
 
 def _actors(event: JsonObject) -> tuple[JsonObject, JsonObject]:

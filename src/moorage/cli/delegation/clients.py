@@ -78,7 +78,7 @@ def create(cloud: Cloud, name: str, jwt: bool, domain: str, output: str, **setti
     body = _body(settings)
     body.update(provider_id=name, token_endpoint_auth_method="private_key_jwt" if jwt else "tls_client_auth")
     body.get("delegation", {}).setdefault("display_name", name)
-    created = cloud.request("POST", "oauth2", domain, "clients", body={"oauth2_client": body})
+    created = cloud.request("POST", "oauth2", cloud.find_domain(domain), "clients", body={"oauth2_client": body})
     print_record(created["oauth2_client"], output)
 
 
@@ -112,7 +112,7 @@ def update(
 
     if (add or remove) and (settings["max_role_ids"] or "max-role" in unset):
         raise click.UsageError("--add-max-role and --remove-max-role edit the ceiling; do not also replace or unset it")
-    path = ("oauth2", domain, "clients", name)
+    path = cloud.client_path(domain, name)
     edits_ceiling = bool(add or remove or settings["max_role_ids"])
     old = ceiling.ceiling_of(cloud.request("GET", *path)["oauth2_client"]) if edits_ceiling else []
     names = ceiling.role_names(cloud) if edits_ceiling else {}
@@ -137,7 +137,7 @@ def list_clients(cloud: Cloud, domain: str, output: str) -> None:
     Example:  moorage delegation client list
     """
     fields = {"NAME": "provider_id", "CLIENT ID": "client_id", "ENABLED": "enabled", "SPIFFE IDS": "spiffe_ids"}
-    clients = cloud.collect("oauth2_clients", "oauth2", domain, "clients")
+    clients = cloud.collect("oauth2_clients", "oauth2", cloud.find_domain(domain), "clients")
     print_records(clients, output, {title: itemgetter(field) for title, field in fields.items()})
 
 
@@ -151,7 +151,7 @@ def show(cloud: Cloud, name: str, domain: str, output: str) -> None:
 
     Example:  moorage delegation client show heat
     """
-    print_record(cloud.request("GET", "oauth2", domain, "clients", name)["oauth2_client"], output)
+    print_record(cloud.request("GET", *cloud.client_path(domain, name))["oauth2_client"], output)
 
 
 @client.command()
@@ -166,4 +166,4 @@ def delete(cloud: Cloud, name: str, yes: bool, domain: str) -> None:
     """
     if not yes:
         raise click.UsageError("this disables its grants permanently; add --yes, or use `update --disable` to pause it")
-    cloud.request("DELETE", "oauth2", domain, "clients", name)
+    cloud.request("DELETE", *cloud.client_path(domain, name))

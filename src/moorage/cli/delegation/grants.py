@@ -31,6 +31,24 @@ def _grantee(grantee: JsonObject, names: dict[str, str], user_name: Callable[[st
     return str(names.get(grantee.get("client_id", "")) or grantee.get("client_id") or user_name(grantee["user_id"]))
 
 
+def _list_query(cloud: Cloud, filters: JsonObject, received: bool) -> JsonObject:
+    visible = {"role": "grantee"} if received else {}
+    lookup = cloud.lookup(visible)
+    query = filters | visible
+
+    if "grantor_user_id" in query:
+        query["grantor_user_id"] = lookup.user("--grantor", query["grantor_user_id"])
+    if "grantee_client_id" in query:
+        query["grantee_client_id"] = lookup.service("--client", query["grantee_client_id"])
+
+    if "workload" in query:
+        query["project_id"], query["workload"] = lookup.workload(query["workload"], query.get("project_id"), None)
+        lookup.require_workload(query["project_id"], query["workload"])
+    elif "project_id" in query:
+        query["project_id"] = lookup.project("--project", query["project_id"])
+    return given(query)
+
+
 @click.group()
 def grant() -> None:
     """Create, inspect and revoke grants."""
@@ -38,8 +56,8 @@ def grant() -> None:
 
 @grant.command()
 @click.argument("grantee")
-@click.option("--user", "is_user", is_flag=True, help="GRANTEE is the ID of a user.")
-@click.option("--role", "roles", multiple=True, help="Name of a role. Repeatable. Default: all that are allowed.")
+@click.option("--user", "is_user", is_flag=True, help="GRANTEE is the name or ID of a user.")
+@click.option("--role", "roles", multiple=True, help="Name or ID of a role. Repeatable. Default: all allowed.")
 @click.option("--expires-in", callback=seconds, help="Lifetime, such as 720h.")
 @click.option("--description", help="Purpose of the grant.")
 @output_option
@@ -59,11 +77,13 @@ def create(
 
     Example:  moorage delegation grant create heat --role member
     """
+    from moorage.delegation.admin.lookup import looks_like_id
+
     body = {
         "project_id": cloud.project_id(),
-        "grantee_user_id": grantee if is_user else None,
+        "grantee_user_id": cloud.lookup().user("GRANTEE", grantee) if is_user else None,
         "grantee_client_id": None if is_user else cloud.find_service(grantee)["client_id"],
-        "roles": tuple({"name": name} for name in roles),
+        "roles": tuple({"id" if looks_like_id(role) else "name": role} for role in roles),
         "expires_at": None if expires_in is None else (datetime.now(UTC) + timedelta(seconds=expires_in)).isoformat(),
         "description": description,
     }
@@ -75,10 +95,10 @@ def create(
 
 
 @grant.command("list")
-@click.option("--grantor", "grantor_user_id", help="Only grants from the user with this ID.")
-@click.option("--project", "project_id", help="Only grants on the project with this ID.")
-@click.option("--client", "grantee_client_id", help="Only grants to the service with this client ID.")
-@click.option("--workload", help="Only grants to the workload with this name.")
+@click.option("--grantor", "grantor_user_id", help="Only grants from this user: an ID, NAME or NAME@DOMAIN.")
+@click.option("--project", "project_id", help="Only grants on this project: an ID, NAME or NAME@DOMAIN.")
+@click.option("--client", "grantee_client_id", help="Only grants to the service with this name or client ID.")
+@click.option("--workload", help="Only grants to this workload: NAME or PROJECT/NAME.")
 @click.option("--enabled/--disabled", default=None, help="Only grants in this state.")
 @click.option("--received", is_flag=True, help="Grants that other users gave to you.")
 @names_option
@@ -91,7 +111,7 @@ def list_grants(cloud: Cloud, received: bool, names: bool, output: str, **filter
     """
     from moorage.delegation.admin.names import KeystoneNames
 
-    query = given(filters | {"role": "grantee" if received else None})
+    query = _list_query(cloud, given(filters), received)
     grants = cloud.collect("service_grants", "service-grants", query=query)
     services = cloud.collect("delegatable_services", "delegatable-services") if grants and output != "json" else []
     keystone = KeystoneNames(cloud if names else None, print_warning)

@@ -29,7 +29,7 @@ def list_keys(cloud: Cloud, domain: str, output: str) -> None:
 
     Example:  moorage delegation key list
     """
-    keys = cloud.request("GET", "oauth2", domain, "jwks")["keys"]
+    keys = cloud.request("GET", "oauth2", cloud.find_domain(domain), "jwks")["keys"]
     print_records(keys, output, {"KEY ID": itemgetter("kid"), "ALGORITHM": itemgetter("alg")})
 
 
@@ -42,7 +42,9 @@ def ensure(cloud: Cloud, domain: str, output: str) -> None:
 
     Example:  moorage delegation key ensure --domain DOMAIN_ID
     """
-    print_record(cloud.request("POST", "oauth2", domain, "ensure-signing-key")["signing_key"], output)
+    print_record(
+        cloud.request("POST", "oauth2", cloud.find_domain(domain), "ensure-signing-key")["signing_key"], output
+    )
 
 
 @key.command()
@@ -57,6 +59,7 @@ def rotate(cloud: Cloud, domain: str, output: str, **body: Any) -> None:
 
     Example:  moorage delegation key rotate
     """
+    domain = cloud.find_domain(domain)
     status = cloud.request("POST", "oauth2", domain, "rotate-signing-key", body=body)["signing_key"]
     print_record(status, output)
     if body["emergency"]:
@@ -74,5 +77,7 @@ def confirm(cloud: Cloud, rotation_id: str, domain: str, output: str) -> None:
 
     Example:  moorage delegation key confirm ROTATION_ID
     """
-    response = cloud.request("POST", "oauth2", domain, "confirm-rotate-signing-key", body={"rotation_id": rotation_id})
+    response = cloud.request(
+        "POST", "oauth2", cloud.find_domain(domain), "confirm-rotate-signing-key", body={"rotation_id": rotation_id}
+    )
     print_record(response["signing_key"], output)

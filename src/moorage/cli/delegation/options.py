@@ -27,7 +27,7 @@ config_option = click.option(
     show_envvar=True,
     help="Configuration file of the service.",
 )
-domain_option = click.option("--domain", default="default", help="ID of the domain.")
+domain_option = click.option("--domain", default="default", help="Name or ID of the domain.")
 names_option = click.option(
     "--names/--ids",
     default=lambda: sys.stdout.isatty(),

@@ -14,10 +14,14 @@ from .options import print_records, with_cloud
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
 
+_DEFAULT_TRUSTEE = "heat"
+
 
 @click.command()
 @click.option("--service", default="Heat", help="Client ID or display name under which Heat is registered.")
-@click.option("--trustee", default="heat", help="ID or name of the user in the [trustee] section of heat.conf.")
+@click.option(
+    "--trustee", default=_DEFAULT_TRUSTEE, help="ID or name of the user in the [trustee] section of heat.conf."
+)
 @output_option
 @with_cloud
 def stacks(cloud: Cloud, service: str, trustee: str, output: str) -> None:
@@ -34,6 +38,8 @@ def stacks(cloud: Cloud, service: str, trustee: str, output: str) -> None:
     cloud.project_id()  # rejects any other scope
     ceiling = cloud.find_service(service)["max_role_ids"]
     trusts = trusts_of(cloud, trustee)
+    if not trusts and trustee != _DEFAULT_TRUSTEE:  # that user may be deleted once no stack has a trust
+        trusts = trusts_of(cloud, cloud.lookup().user("--trustee", trustee))
     if not trusts:
         click.echo(f"warning: --trustee: no trust has the trustee {trustee}, so no roles were compared", err=True)
 

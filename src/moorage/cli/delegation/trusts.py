@@ -36,7 +36,8 @@ def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
 
     if not all("=" in mapping for mapping in mappings):
         raise click.BadParameter("write TRUSTEE=SERVICE", param_hint="--map")
-    services = {trustee: cloud.find_service(name) for trustee, name in (mapping.split("=", 1) for mapping in mappings)}
+    pairs = (mapping.split("=", 1) for mapping in mappings)
+    services = {cloud.lookup().user("--map", trustee): cloud.find_service(name) for trustee, name in pairs}
     fields = {
         "TRUST": "trust_id",
         "GRANTOR": "grantor_user_id",
@@ -47,6 +48,6 @@ def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
     }
     columns = {title: itemgetter(field) for title, field in fields.items()}
     rows = report(cloud, services)
-    for name in sorted(services.keys() - {row[field] for row in rows for field in ("trustee", "trustee_user_id")}):
-        click.echo(f"warning: --map: no trust has the trustee {name}", err=True)
+    for user_id in sorted(services.keys() - {row["trustee_user_id"] for row in rows}):
+        click.echo(f"warning: --map: no trust has the trustee {user_id}", err=True)
     print_records(rows, output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final, cast
 from urllib.parse import parse_qsl, urlsplit
 
@@ -16,6 +16,8 @@ from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.openstack.clouds import open_cloud
 from moorage.openstack.identity.requests import quoted
+
+from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
 
 SERVICE_TYPE: Final = "delegation"
 
@@ -63,23 +65,47 @@ class Cloud:
 
     def collect(self, collection: str, *path: str, query: JsonObject | None = None) -> list[JsonObject]:
         """Read every page of a list."""
-        items: list[JsonObject] = []
+        return list(self._iterate(collection, *path, query=query))
+
+    def _iterate(self, collection: str, *path: str, query: JsonObject | None) -> Iterator[JsonObject]:
         while True:
             page = self.request("GET", *path, query=query)
-            items += page[collection]
+            yield from page[collection]
             if not page["links"]["next"]:
-                return items
+                return
             query = dict(parse_qsl(urlsplit(page["links"]["next"]).query))
 
+    def lookup(self, grants: JsonObject | None = None) -> Lookup:
+        def listing(collection: str, path: str, query: JsonObject) -> Iterator[JsonObject]:
+            return self._iterate(collection, *path.split("/"), query=query)
+
+        return Lookup(self._session, listing, grants)
+
     def find_service(self, name: str) -> JsonObject:
-        services = self.collect("delegatable_services", "delegatable-services")
-        by_id = [service for service in services if service["client_id"] == name]
-        found = by_id or [service for service in services if service["display_name"] == name]
-        if len(found) != 1:
-            choices = ", ".join(f"{item['client_id']} ({item['display_name']})" for item in found or services)
-            fix = f"Choose from {choices}" if choices else "Register one with `moorage delegation client create`"
-            raise InputError(name, "matches several services" if found else "no such service", fix)
-        return found[0]
+        client_id = self.lookup().service("service", name)
+        for service in self.collect("delegatable_services", "delegatable-services"):
+            if service["client_id"] == client_id:
+                return service
+        raise InputError(name, "is not open to delegation", "Check it with `moorage delegation client show`")
+
+    def find_domain(self, name: str) -> str:
+        """The API reports an unknown domain. It may also still have the clients of a deleted one."""
+        if name != "default":
+            with suppress(Unknown):
+                return self.lookup().domain("--domain", name)
+        return name
+
+    def client_path(self, domain: str, name: str) -> tuple[str, ...]:
+        """The API itself finds a client by its ID or its registration's name, and reports an unknown one."""
+        path = ("oauth2", self.find_domain(domain), "clients")
+        clients = []
+        with suppress(exceptions.Forbidden):  # the request itself is then refused and audited
+            clients = [] if looks_like_id(name) else self.collect("oauth2_clients", *path)
+
+        ids = [item["client_id"] for item in clients if (item["delegation"] or {}).get("display_name") == name]
+        if ids and all(item["provider_id"] != name for item in clients):
+            name = only_match("NAME", "service", name, ids)
+        return (*path, name)
 
     def read_keystone(self, *path: str, query: JsonObject | None = None) -> JsonObject:
         base = self._catalog_url("identity").rstrip("/").removesuffix("/v3")
@@ -126,4 +152,7 @@ class Cloud:
 def connect(name: str | None, endpoint: str | None) -> Iterator[Cloud]:
     """Yield a client, and translate the libraries' exceptions into ours."""
     with open_cloud(name) as region:
-        yield Cloud(region, endpoint)
+        try:
+            yield Cloud(region, endpoint)
+        except Unresolved as error:
+            raise InputError(error.option, error.problem, error.fix) from None

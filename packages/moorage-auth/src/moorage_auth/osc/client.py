@@ -12,6 +12,8 @@ from requests import Response
 
 from moorage_auth.transport import Json
 
+from .lookup import Lookup
+
 
 class Workload(NamedTuple):
     """Several grants can share a workload's name, which is unique within its project."""
@@ -30,8 +32,11 @@ class Client:
         self.session = session
         self._base = endpoint.rstrip("/").removesuffix("/v4") + "/v4"
 
+    def lookup(self, grants: Json | None = None) -> Lookup:
+        return Lookup(self.session, self._list, grants)
+
     def services(self) -> Iterator[Json]:
-        return self._list("delegatable-services", {})
+        return self._list("delegatable_services", "delegatable-services", {})
 
     def own_roles(self) -> dict[str, str]:
         """The names of the token's roles by ID."""
@@ -40,7 +45,7 @@ class Client:
         return {role["id"]: role["name"] for role in token.get("roles", ())}
 
     def grants(self, **filters: str | None) -> Iterator[Json]:
-        return self._list("service-grants", filters)
+        return self._list("service_grants", "service-grants", filters)
 
     def grant_page(self, **query: str | None) -> Json:
         """Return one page of grants, with its `links`."""
@@ -75,11 +80,11 @@ class Client:
         headers = {"X-Include-Workloads": "true"}
         return dict(self.session.get(f"{self._base}/{collection}", params=query, headers=headers).json())
 
-    def _list(self, collection: str, filters: Json) -> Iterator[Json]:
+    def _list(self, member: str, collection: str, filters: Json) -> Iterator[Json]:
         query = {name: value for name, value in filters.items() if value is not None}
         while True:
             page = self._page(collection, query)
-            yield from page[collection.replace("-", "_")]
+            yield from page[member]
             if not (link := page["links"].get("next")):
                 return
             # Only the query is followed, so the token is sent to no other host than the one the user chose.

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import argparse
-import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from datetime import datetime, timezone
 from typing import Any
 
@@ -17,6 +17,7 @@ from moorage_auth.transport import Json
 
 from . import workload_advice
 from .client import Client, Workload
+from .lookup import Unresolved, looks_like_id
 from .workload_options import add_workload_options, workload_grantee
 
 Table = tuple[Sequence[str], Iterable[Any]]
@@ -28,24 +29,45 @@ def _client(app: Any) -> Client:
     return client
 
 
-def _is_uuid(text: str) -> bool:
+@contextmanager
+def _resolving_names() -> Iterator[None]:
     try:
-        uuid.UUID(text)
-    except ValueError:
-        return False
-    return True
+        yield
+    except Unresolved as error:
+        raise CommandError(str(error)) from None
 
 
-def _find_service(client: Client, name_or_id: str) -> str:
-    # An ID is never looked up as a name: another service could have chosen it as its display name.
-    if _is_uuid(name_or_id):
-        return name_or_id
-    matches = [service["client_id"] for service in client.services() if service["display_name"] == name_or_id]
-    if not matches:
-        raise CommandError(f"No service is named '{name_or_id}'. See 'openstack delegatable service list'.")
-    if len(matches) > 1:
-        raise CommandError(f"Several services are named '{name_or_id}'. Use one of these IDs: {', '.join(matches)}")
-    return str(matches[0])
+@_resolving_names()
+def _find_service(client: Client, text: str | None) -> str | None:
+    """The API checks an ID, which may be that of a disabled service."""
+    return text if text is None or looks_like_id(text) else client.lookup().service("<service>", text)
+
+
+@_resolving_names()
+def _find_user(client: Client, text: str | None) -> str | None:
+    return None if text is None else client.lookup().user("--user", text)
+
+
+@_resolving_names()
+def _grant_filters(client: Client, arguments: argparse.Namespace) -> Json:
+    visible = {"role": "grantee" if arguments.received else None}
+    lookup = client.lookup(visible)
+    filters = visible | {"enabled": arguments.enabled}
+
+    if arguments.service is not None:
+        filters["grantee_client_id"] = lookup.service("--service", arguments.service)
+    if arguments.grantor is not None:
+        filters["grantor_user_id"] = lookup.user("--grantor", arguments.grantor)
+    if arguments.domain is not None:
+        filters["domain_id"] = lookup.domain("--domain", arguments.domain)
+
+    if arguments.workload is not None:
+        current = client.session.get_project_id()
+        filters["project_id"], filters["workload"] = lookup.workload(arguments.workload, arguments.project, current)
+        lookup.require_workload(filters["project_id"], filters["workload"])
+    elif arguments.project is not None:
+        filters["project_id"] = lookup.project("--project", arguments.project)
+    return filters
 
 
 def _expiration(text: str) -> str:
@@ -120,7 +142,7 @@ class CreateGrant(command.ShowOne):
         parser = super().get_parser(prog_name)
         grantee = parser.add_mutually_exclusive_group(required=True)
         grantee.add_argument("service", metavar="<service>", nargs="?", help="Service to grant to (display name or ID)")
-        grantee.add_argument("--user", metavar="<user-id>", help="Grant to this user instead of a service (ID only)")
+        grantee.add_argument("--user", metavar="<user>", help="Grant to this user instead of a service (name or ID)")
         grantee.add_argument(
             "--workload", metavar="<name>", help="Grant to a cluster's service account or a CI job, under this name"
         )
@@ -150,11 +172,11 @@ class CreateGrant(command.ShowOne):
         names = _service_names(client)
         try:
             grant = client.create_grant(
-                grantee_client_id=parsed_args.service and _find_service(client, parsed_args.service),
-                grantee_user_id=parsed_args.user,
+                grantee_client_id=_find_service(client, parsed_args.service),
+                grantee_user_id=_find_user(client, parsed_args.user),
                 grantee_workload=workload,
                 project_id=project_id,
-                roles=[{"id" if _is_uuid(role) else "name": role} for role in parsed_args.role] or None,
+                roles=[{"id" if looks_like_id(role) else "name": role} for role in parsed_args.role] or None,
                 expires_at=parsed_args.expiration,
                 description=parsed_args.description,
             )
@@ -196,9 +218,9 @@ class ListGrants(command.Lister):
         parser.add_argument(
             "--workload", metavar="<name>", help="Only grants to this workload of the current project, or of --project"
         )
-        parser.add_argument("--project", metavar="<project-id>", help="Only grants on this project")
-        parser.add_argument("--grantor", metavar="<user-id>", help="Only grants from this user")
-        parser.add_argument("--domain", metavar="<domain-id>", help="Only grants from users of this domain")
+        parser.add_argument("--project", metavar="<project>", help="Only grants on this project (name or ID)")
+        parser.add_argument("--grantor", metavar="<user>", help="Only grants from this user (name or ID)")
+        parser.add_argument("--domain", metavar="<domain>", help="Only grants from users of this domain (name or ID)")
         parser.add_argument("--received", action="store_true", help="List the grants that other users gave to you")
         state = parser.add_mutually_exclusive_group()
         state.add_argument("--enabled", action="store_const", const="true", help="Only enabled grants")
@@ -210,19 +232,7 @@ class ListGrants(command.Lister):
 
     def take_action(self, parsed_args: argparse.Namespace) -> Table:
         client = _client(self.app)
-        project_id = parsed_args.project
-        if parsed_args.workload and project_id is None:
-            project_id = client.session.get_project_id()
-
-        grants = client.grants(
-            grantee_client_id=parsed_args.service and _find_service(client, parsed_args.service),
-            workload=parsed_args.workload,
-            project_id=project_id,
-            grantor_user_id=parsed_args.grantor,
-            domain_id=parsed_args.domain,
-            enabled=parsed_args.enabled,
-            role="grantee" if parsed_args.received else None,
-        )
+        grants = client.grants(**_grant_filters(client, parsed_args))
 
         columns = ["ID", "Grantee", "Project ID", "Roles", "Enabled", "Expires At"]
         if parsed_args.long:
@@ -264,7 +274,7 @@ class DeleteGrant(command.Command):
             help="Delete all grants of this workload. Those of other users need the manager or admin role",
         )
         parser.add_argument(
-            "--project", metavar="<project-id>", help="The workload's project (default: the current project)"
+            "--project", metavar="<project>", help="The workload's project (name or ID; default: the current project)"
         )
         return parser
 
@@ -276,10 +286,10 @@ class DeleteGrant(command.Command):
         else:
             self._delete_grants(parsed_args.grants)
 
-    def _delete_workload(self, name: str, project_id: str | None) -> None:
+    def _delete_workload(self, workload: str, project: str | None) -> None:
         client = _client(self.app)
-        if project_id is None:
-            project_id = client.session.get_project_id()
+        with _resolving_names():
+            project_id, name = client.lookup(grants={}).workload(workload, project, client.session.get_project_id())
         if not project_id:
             raise CommandError("--workload: a name applies within one project. Set --project.")
 
@@ -345,7 +355,7 @@ class RevokeOperations(command.Command):
         )
         parser.add_argument(
             "--user",
-            metavar="<user-id>",
+            metavar="<user>",
             help="End this user's operations. Required for administrators; another user's need a system-scoped login",
         )
         return parser
@@ -353,9 +363,9 @@ class RevokeOperations(command.Command):
     def take_action(self, parsed_args: argparse.Namespace) -> None:
         client = _client(self.app)
         client.revoke_operations(
-            client_id=parsed_args.service and _find_service(client, parsed_args.service),
+            client_id=_find_service(client, parsed_args.service),
             root_jti=parsed_args.audit_id,
-            user_id=parsed_args.user,
+            user_id=_find_user(client, parsed_args.user),
         )
 
 
