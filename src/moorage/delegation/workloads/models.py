@@ -21,7 +21,10 @@ def _literal(text: str) -> str:
     if not text.isprintable() or text != text.strip():
         raise ValueError("must not contain control or invisible characters, or start or end with a space")
     if "*" in text:
-        raise ValueError("is matched exactly, so it cannot contain *; copy the value from a token")
+        raise ValueError(
+            "is matched exactly, so it cannot contain *; copy the value from a token. For release tags, use a subject"
+            " without the tag and the claim ref_protected=true, as under Tags in docs/delegation/ci.md"
+        )
     return text
 
 

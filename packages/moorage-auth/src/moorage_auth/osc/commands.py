@@ -190,6 +190,7 @@ class CreateGrant(command.ShowOne):
 
         fields = _fields(grant, names)
         if workload:
+            self.app.stderr.write(workload_advice.open_to_any_ref(workload))
             self._settings = workload_advice.settings(fields, workload)
             self._grant = grant
         return list(fields), list(fields.values())

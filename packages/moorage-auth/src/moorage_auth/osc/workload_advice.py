@@ -61,6 +61,20 @@ def settings(fields: Json, grantee: Json) -> str:
     return _OTHER.format_map(fields)
 
 
+def open_to_any_ref(grantee: Json) -> str:
+    """Warn about a grant to a GitHub or GitLab job that anyone with push access could use."""
+    claims = grantee["claims"]
+    is_ci_job = "repository_owner_id" in claims or "namespace_id" in claims
+    names_ref = ":ref:" in grantee["subject"] or not claims.keys().isdisjoint({"ref", "ref_path", "workflow_ref"})
+    if not is_ci_job or names_ref or claims.get("ref_protected") == "true":
+        return ""
+
+    return (
+        "Warning: this grant names no branch or tag. Unless the job's environment is protected, anyone who can push"
+        " may use it. Delete it, and create it with --claim ref=REF or --claim ref_protected=true.\n"
+    )
+
+
 def older_grants(grants: list[Json]) -> str:
     """A user who grants again with fewer roles must learn that this alone narrows nothing."""
     if not grants:
