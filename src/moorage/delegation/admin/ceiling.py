@@ -30,7 +30,8 @@ def edit_ceiling(
     """Return the roles to send. An empty ceiling allows every role, so an edit neither starts nor ends with one."""
     if not current:
         option = "--add-max-role" if add else "--remove-max-role"
-        raise InputError(option, "the client has no ceiling and may hold every role", "Set one with --max-role")
+        fix = "To limit it, pass the whole ceiling, with one --max-role for each role that it may keep"
+        raise InputError(option, "the client has no ceiling and may hold every role", fix)
     kept = {id: names.get(id, id) for id in current}
     for role in remove:
         if role not in (*current, *map(names.get, current)):

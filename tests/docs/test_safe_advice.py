@@ -1,0 +1,30 @@
+"""The manual and the messages give no advice that removes access, or that fails to."""
+
+import re
+
+from tests.docs.commands import ROOT
+
+
+def test_max_role_is_advised_only_for_a_whole_ceiling():
+    patterns = (
+        "README.md",
+        "docs/**/*.md",
+        "examples/**/*.md",
+        "src/**/*.py",
+        "src/**/*.txt",
+        "packages/*/src/**/*.py",
+    )
+    texts = [path.read_text() for pattern in patterns for path in ROOT.glob(pattern)]
+    lines = [line for text in texts if "--max-role" in text for line in text.splitlines()]
+
+    advice = [line for line in lines if re.search(r"[ `]--max-role", line)]
+    creates_or_replaces = re.compile("client create|--service-grants|--on-behalf-of|whole")
+    assert advice
+    assert [line for line in advice if not creates_or_replaces.search(line)] == []
+
+
+def test_deleting_a_secret_is_not_said_to_end_logins():
+    page = " ".join((ROOT / "docs/guides/not-ready.md").read_text().split())
+
+    assert "keeps working if its Secret is missing" in page
+    assert "To end its logins, delete the backend" in page
