@@ -119,6 +119,22 @@ async def test_an_old_sqlite_file_is_not_mixed_with_its_newer_wal(nodes, node, g
             await nodes.start("a")
 
 
+async def test_a_rollback_just_before_a_commit_fails_it(nodes, node, grant, monkeypatch):
+    snapshot = nodes.snapshot()
+    await grant.revoke(node)
+    stamp = node.ctx.rollback.stamp
+
+    async def stamp_then_roll_back(transaction, change):
+        await stamp(transaction, change)
+        nodes.roll_back(snapshot)
+
+    monkeypatch.setattr(node.ctx.rollback, "stamp", stamp_then_roll_back)
+
+    assert (await node.register("unrelated")).status == 503
+    assert not await grant.works(node)
+    assert not await is_ready(node)
+
+
 async def test_an_idle_node_stops_the_others(nodes, grant):
     other = await nodes.start("b")
     snapshot = nodes.snapshot()
