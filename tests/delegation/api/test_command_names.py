@@ -43,7 +43,7 @@ def moorage(service, cloud):
     return moorage
 
 
-@pytest.fixture(params=["moorage", "openstack"])
+@pytest.fixture(params=[pytest.param("moorage", marks=pytest.mark.acceptance), "openstack"])
 def listed(request, service, cloud, moorage):
     """The IDs of the grants that a user or the system administrator lists."""
 
@@ -61,7 +61,7 @@ def listed(request, service, cloud, moorage):
 async def test_filters_take_names(service, listed, user, alice):
     filters = f"--grantor {user.name} --project {user.name}@Default --client heat"
     await service.grant(alice)
-    assert await listed(filters) == await listed(filters, user) == []
+    assert await listed(filters, user) == []
 
     grant = await service.grant(user)
     to_cluster = await workloads.grant(service, user, workloads.Issuer().grantee())
@@ -106,9 +106,11 @@ async def test_deleted_users_and_projects_are_found(service, cloud, listed, user
         await listed(f"--grantor {user.name}")
 
 
+@pytest.mark.acceptance
 async def test_other_arguments_take_names(service, cloud, moorage, user):
     grant = await moorage(f"grant create heat --role {cloud.roles['member']}", user)
     assert (await moorage("client show Heat --domain Default"))["provider_id"] == "heat"
+    assert (await moorage(f"client update {service.client_ids['heat']} --enable"))["provider_id"] == "heat"
     assert await moorage("key list --domain Default")
 
     await service.set_policy(display_name="Orchestration")

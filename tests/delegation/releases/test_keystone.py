@@ -3,6 +3,7 @@
 import pytest
 from tests.delegation.catalogs import assert_catalogs_match_keystones
 from tests.delegation.cloud import User, running_cloud
+from tests.delegation.federated import FederatedUser
 from tests.delegation.harness import HEAT, running_service
 from tests.delegation.subjects import assert_concurrent_reads_agree, varied_subjects
 from tests.real.directory import CORP_DOMAIN_CONF, corp
@@ -43,6 +44,21 @@ async def test_check_passes(service, release, cloud):
 
 async def test_catalog_follows_the_endpoint_filter(service):
     await assert_catalogs_match_keystones(service)
+
+
+async def test_a_lapsed_membership_only_pauses(service, cloud):
+    user = FederatedUser(cloud, inherit_from="parent")
+    grant = await service.grant(user)
+    assert grant["membership_expires_at"]
+
+    user.stay_away()
+    assert (await service.redeem(grant)).error == (403, "grant_disabled")
+    user.come_back()
+    assert (await service.redeem(grant)).status == 200
+
+    cloud.call("DELETE", user.group_role)
+    await service.redeem(grant)
+    assert await service.state(grant) == "role_lost"
 
 
 async def test_local_user_delegates(service, cloud):

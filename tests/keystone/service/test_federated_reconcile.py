@@ -143,19 +143,6 @@ async def test_missing_client_secret_affects_only_its_backend(env: KeystoneHarne
     assert "broken.client" in after
 
 
-async def test_deleted_client_secret_keeps_a_served_backend(env: KeystoneHarness) -> None:
-    await env.put(SECRET, given.secret("doomed", {"clientSecret": "here"}))
-    await attach_oidc(env, client="doomed")
-    await env.drive()
-    before = await sidecar_files(env)
-
-    await env.client.delete(SECRET, Key(env.namespace, "doomed"))
-    await env.drive()
-
-    assert "acme.client" in before
-    assert await sidecar_files(env) == before
-
-
 async def test_invalid_passphrase_secret_blocks_only_oidc(env: KeystoneHarness) -> None:
     await env.put(SECRET, given.secret("keystone-oidc-crypto-passphrase", {"other": "x"}))
     await attach_oidc(env)

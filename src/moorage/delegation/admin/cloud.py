@@ -96,16 +96,20 @@ class Cloud:
         return name
 
     def client_path(self, domain: str, name: str) -> tuple[str, ...]:
-        """The API itself finds a client by its ID or its registration's name, and reports an unknown one."""
+        """The API takes only a registration's name, and reports an unknown one."""
         path = ("oauth2", self.find_domain(domain), "clients")
         clients = []
         with suppress(exceptions.Forbidden):  # the request itself is then refused and audited
-            clients = [] if looks_like_id(name) else self.collect("oauth2_clients", *path)
+            clients = self.collect("oauth2_clients", *path)
+
+        registered = {item["client_id"]: item["provider_id"] for item in clients}
+        if name in registered.values():
+            return (*path, name)
 
         ids = [item["client_id"] for item in clients if (item["delegation"] or {}).get("display_name") == name]
-        if ids and all(item["provider_id"] != name for item in clients):
+        if ids and not looks_like_id(name):
             name = only_match("NAME", "service", name, ids)
-        return (*path, name)
+        return (*path, registered.get(name, name))
 
     def read_keystone(self, *path: str, query: JsonObject | None = None) -> JsonObject:
         base = self._catalog_url("identity").rstrip("/").removesuffix("/v3")

@@ -82,7 +82,10 @@ class Lookup:
         if text in offered or self._has_grant(grantee_client_id=text):
             return text
 
-        names = [*offered.items(), *self._service_names(text)]
+        names = [*offered.items(), *self._grantee_names(text)]
+        if all(name != text for _, name in names):
+            names += self._registered_names()
+
         if looks_like_id(text):
             ids = [id for id, _ in names if id == text]
         else:
@@ -165,14 +168,16 @@ class Lookup:
             names[login.project_domain_id] = login.project_domain_name
         return {id: name for id, name in names.items() if id}
 
-    def _service_names(self, name: str) -> Iterable[tuple[str, str | None]]:
+    def _grantee_names(self, name: str) -> Iterable[tuple[str, str | None]]:
         """Unlike the delegatable services, these include disabled ones."""
         for grant in self._grants(grantee_name=name):
             if client_id := grant["grantee"].get("client_id"):
                 yield client_id, grant["grantee_name"]
 
+    def _registered_names(self) -> Iterable[tuple[str, str | None]]:
         if not (self._login and self._login.system_scoped):
             return
+
         for domain_id in self._domains:
             with suppress(Forbidden):
                 for client in self._listing("oauth2_clients", f"oauth2/{domain_id}/clients", {}):
