@@ -127,7 +127,7 @@ async def test_removing_a_permanent_role_disables(service, cloud, user, source):
     cloud.call("PUT", path)
 
     grant = await service.grant(user)
-    assert (grant["notice"], grant["membership_expires_at"]) == (None, None)
+    assert not grant.keys() & {"notice", "membership_expires_at"}
     await store_as_release_0_4(service, grant)
     await maintain(service.ctx)
 

@@ -28,7 +28,7 @@ class Grant(models.Grant):
     membership_expires_at: datetime | None = None
     """The last known end of the federated group membership that a role depends on. The ETag does not cover it."""
     notice: str | None = None
-    """Text to show to the grantor if a role depends on such a membership."""
+    """Text to show to the grantor. Both fields are absent unless a role depends on such a membership."""
 
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
@@ -90,14 +90,14 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
     views = []
     for grant in grants:
         view = grant.model_dump(mode="json", exclude={"loss", "federation"})
-        lapse = grant.federation.lapse if grant.enabled and grant.federation else None
-        view["membership_expires_at"] = lapse.model_dump(mode="json")["at"] if lapse else None
-        view["notice"] = lapse.notice if lapse else None
         view["paused_reason"] = paused.get(grant.id)
         view["grantee_name"] = names.get(grant.grantee_client_id or "")
         view["links"] = {"self": f"{url}/{grant.id}"}
         if grant.workload:
             view["grantee_name"] = grant.workload.name
             view["links"]["workload"] = grant.workload.url(ctx.config.oauth2.public_endpoint)
+        if grant.enabled and grant.federation and (lapse := grant.federation.lapse):
+            view["membership_expires_at"] = lapse.model_dump(mode="json")["at"]
+            view["notice"] = lapse.notice
         views.append(view)
     return views

@@ -98,7 +98,6 @@ def _fields(grant: Json, service_names: dict[str, str]) -> Json:
         "created_at",
         "expires_at",
         "last_redeemed_at",
-        "membership_expires_at",
     )
     return {
         "id": grant["id"],
@@ -111,6 +110,7 @@ def _fields(grant: Json, service_names: dict[str, str]) -> Json:
         "roles": ListColumn([role["name"] for role in grant["roles"]]),
         **{name: grant.get(name) for name in copied},
         **(_workload_fields(grant, workload) if workload else {}),
+        **({"membership_expires_at": grant["membership_expires_at"]} if "membership_expires_at" in grant else {}),
     }
 
 
