@@ -3,6 +3,9 @@
 import re
 
 from tests.docs.commands import ROOT
+from tests.keystone.clouds import open_cloud
+
+from moorage.kube.resources import SECRETS
 
 
 def test_max_role_is_advised_only_for_a_whole_ceiling():
@@ -23,8 +26,18 @@ def test_max_role_is_advised_only_for_a_whole_ceiling():
     assert [line for line in advice if not creates_or_replaces.search(line)] == []
 
 
-def test_deleting_a_secret_is_not_said_to_end_logins():
-    page = " ".join((ROOT / "docs/guides/not-ready.md").read_text().split())
+async def test_deleting_a_secret_is_not_said_to_end_logins(tmp_path):
+    async with open_cloud(tmp_path, is_external=False) as env:
+        await env.attach("staff", "OIDC")
+        await env.settle()
+        served = await env.served_files()
 
+        await env.delete("client", SECRETS)
+        await env.settle()
+
+        assert await env.served_files() == served
+        assert [provider["enabled"] for provider in env.cloud.federated.providers.values()] == [True]
+
+    page = " ".join((ROOT / "docs/guides/not-ready.md").read_text().split())
     assert "keeps working if its Secret is missing" in page
     assert "To end its logins, delete the backend" in page
