@@ -1039,8 +1039,8 @@ spec:
                   original:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    description: The LDAP configuration without its password, or the mapping rules, in the format of Keystone's
-                      API.
+                    description: The LDAP configuration without its password, or the mapping's rules and schema version, in
+                      the format of Keystone's API.
               accepted:
                 type: object
                 description: The settings from which Keystone has derived user and group IDs.

@@ -211,3 +211,13 @@ def test_claims_are_read_as_yaml_or_lines(predict, tmp_path, name, text):
     (tmp_path / name).write_text(text)
     result = predict(INPUTS / "group-containing-name.yaml", more=("--claims", name))
     assert (result["user"]["name"], groups(result)) == ("0123", ["eng", "ops"])
+
+
+@pytest.mark.parametrize(("version", "status"), [("2.0", 0), ("3.0", 1)])
+def test_import_reports_a_schema_that_revokes_roles(moorage, tmp_path, version, status):
+    rules = [{"remote": [{"type": "OIDC-sub"}], "local": [{"user": {"name": "{0}"}}]}]
+    (tmp_path / "m.json").write_text(json.dumps({"rules": rules, "schema_version": version}))
+
+    done = moorage("keystone", "import", "m.json", "--domain", "corp")
+
+    assert (done.returncode, done.stderr.count("not imported: schema_version")) == (status, status)

@@ -33,6 +33,7 @@ class Federated:
     domains: dict[str, Item]
     providers: dict[str, Item] = field(default_factory=dict)
     mappings: dict[str, Item] = field(default_factory=dict)
+    default_schema: str = "1.0"
     protocols: dict[tuple[str, str], Item] = field(default_factory=dict)
     groups: dict[str, Item] = field(default_factory=dict)
     roles: dict[str, Item] = field(default_factory=dict)
@@ -175,7 +176,7 @@ class Federated:
             return error(400, "[] should be non-empty")
         if id in self.mappings:
             return error(409, f"Conflict occurred attempting to store mapping - Duplicate entry found with ID {id}.")
-        version = (await request.json())["mapping"].get("schema_version", "1.0")
+        version = (await request.json())["mapping"].get("schema_version", self.default_schema)
         self.mappings[id] = {"id": id, "rules": rules, "schema_version": version}
         return web.json_response({"mapping": self.mappings[id]}, status=201)
 
@@ -185,7 +186,7 @@ class Federated:
             return error(400, "[] should be non-empty")
         if id not in self.mappings:
             return absent("mapping", id)
-        version = (await request.json())["mapping"].get("schema_version", "1.0")
+        version = (await request.json())["mapping"].get("schema_version", self.default_schema)
         self.mappings[id] |= {"rules": rules, "schema_version": version}
         return web.json_response({"mapping": self.mappings[id]})
 

@@ -88,7 +88,7 @@ def _import_mapping(source: Source, options: ImportOptions) -> Imported:
     rules = list(mapping.rules)
     if not options.is_literal:
         rules = templates.without_templates(rules, "rules", result.left_out)
-    federation.convert(source.label, rules, options.provider, result, schema_2=mapping.schema_2)
+    federation.convert(source.label, rules, options.provider, result, version=mapping.version)
     return result
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.keystone.backend.effects import Effect, of_config, of_rules
+from moorage.keystone.backend.effects import Effect, of_config, of_mappings, of_rules
 
 WIDENS, CUTS, IDS = Effect
 STAFF = {"group": {"id": "staff"}}
@@ -58,3 +58,13 @@ def rule(*local, claim="OIDC-sub", user=None, **condition):
 )
 def test_rules(old, new, expected):
     assert of_rules(old, new) == expected
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [("3.0", "2.0", {Effect.WIDENS_ACCESS}), (None, "3.0", {Effect.CUTS_ACCESS}), ("3.0", "3.0", set())],
+)
+def test_schema_3_revokes_roles(old, new, expected):
+    mapping = {"rules": [{"remote": [{"type": "OIDC-sub"}], "local": [{"user": {"name": "{0}"}}]}]}
+
+    assert of_mappings(mapping | {"schema_version": old}, mapping | {"schema_version": new}) == expected

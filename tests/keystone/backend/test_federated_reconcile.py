@@ -675,6 +675,24 @@ async def test_only_a_project_domain_selects_mapping_schema_2(env: Harness) -> N
     assert env.stub.federated.mappings["acme-mapping"]["schema_version"] == "2.0"
 
 
+@pytest.mark.parametrize("mapping", ["acme-mapping", "other"])
+async def test_adopted_mapping_keeps_schema_3(env: Harness, mapping: str) -> None:
+    found = env.stub.federated
+    domain = env.stub.add("corp")["id"]
+    rules = [{"remote": [{"type": "OIDC-preferred_username"}], "local": [{"user": {"name": "{0}"}}]}]
+    found.providers["acme"] = {"id": "acme", "domain_id": domain, "enabled": True, "remote_ids": [ISSUER]}
+    found.mappings[mapping] = {"id": mapping, "rules": rules, "schema_version": "3.0"}
+    found.protocols["acme", "openid"] = {"id": "openid", "mapping_id": mapping, "remote_id_attribute": None}
+
+    await env.oidc(domain={"name": "corp", "mode": "Adopt"})
+    await env.client.patch(BACKENDS, KEY, {"metadata": {"annotations": {ADOPT: "true"}}})
+    await settle(env)
+    await roll_out(env)
+
+    assert conditions(await env.stored())["Ready"] == "True/AllReady"
+    assert found.mappings["acme-mapping"]["schema_version"] == "3.0"
+
+
 async def test_rules_refused_by_keystone_are_reported_and_logins_stay_enabled(env: Harness) -> None:
     await attached(env)
     env.stub.fail("PATCH /v3/OS-FEDERATION/mappings", 400, "Additional properties are not allowed", times=1)

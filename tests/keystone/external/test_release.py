@@ -10,6 +10,7 @@ from tests.keystone.backend.descriptors import descriptor
 from tests.keystone.external import federated
 from tests.keystone.external.harness import BACKENDS, CLOUDS, Harness, stub_harness
 from tests.keystone.external.in_use import (
+    DOMAIN,
     FILTER,
     LOGIN_PAGE,
     NARROWER,
@@ -128,6 +129,20 @@ async def test_restore_with_another_bind_dn_is_refused(env):
 
     await remove(env, onDelete="Release")
     assert "cn=other" in settings_in_effect(env.cloud)
+
+
+async def test_restore_of_an_unfinished_adoption_writes_nothing(env):
+    populate(env.cloud, "LDAP")
+    await adopt(env, "LDAP", onDelete="Restore", **NARROWER["LDAP"])
+    assert await env.reason("ConfigProjected") == "ChangeHeldBack"
+    assert (await env.get())["status"]["adoption"]["original"]
+
+    env.cloud.configs[DOMAIN]["ldap"]["user_filter"] = "(ou=edited-by-hand)"
+    before = objects(env.cloud)
+    await env.delete()
+    await env.converge()
+
+    assert (await env.get(), objects(env.cloud)) == (None, before)
 
 
 @both_kinds

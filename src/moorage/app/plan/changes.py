@@ -103,9 +103,9 @@ def _effects(write: Write, cloud: Overlay) -> frozenset[Effect]:
     if write.kind == "config":
         return effects.of_config(before, after)
     if write.kind == "protocol":
-        return effects.of_rules(_rules_of(before, cloud), _rules_of(after, cloud))
+        return effects.of_mappings(_mapping_of(before, cloud), _mapping_of(after, cloud))
     if write.kind == "mapping":  # no protocol uses one that is being created or deleted
-        return effects.of_rules(before["rules"], after["rules"]) if before and after else frozenset()
+        return effects.of_mappings(before, after) if before and after else frozenset()
 
     if after is None:
         return effects.of_access(widens=False, cuts=True)
@@ -123,6 +123,5 @@ def _admits_more(old: JsonObject, new: JsonObject) -> bool:
     return bool(new.get("enabled") and (not old.get("enabled") or more_issuers or old.get("name") != new.get("name")))
 
 
-def _rules_of(protocol: JsonObject | None, cloud: Overlay) -> list[JsonObject] | None:
-    mapping = cloud.find(f"/OS-FEDERATION/mappings/{quoted(protocol['mapping_id'])}") if protocol else None
-    return mapping["rules"] if mapping else None
+def _mapping_of(protocol: JsonObject | None, cloud: Overlay) -> JsonObject | None:
+    return cloud.find(f"/OS-FEDERATION/mappings/{quoted(protocol['mapping_id'])}") if protocol else None

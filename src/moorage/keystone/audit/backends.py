@@ -86,8 +86,6 @@ def _provider(snapshot: Snapshot, provider: JsonObject, label: str, result: Impo
     if mapping is None or fault(mapping["rules"], schema_2=True):
         raise InputError(label, f"its mapping {protocol['mapping_id']} is missing or has an unknown format")
     facts = federation.Provider(_TYPES.get(protocol["id"]), issuers[0] if len(issuers) == 1 else None)
-    federation.convert(
-        label, mapping["rules"], facts, result, schema_2=mapping.get("schema_version") not in (None, "1.0")
-    )
+    federation.convert(label, mapping["rules"], facts, result, version=mapping.get("schema_version") or "")
     result.spec[result.spec["type"].lower()] |= {"identityProviderName": provider["id"], "protocolID": protocol["id"]}
     result.notes.append(f'to let the backend take over the existing provider, annotate it with {ADOPT}="true"')

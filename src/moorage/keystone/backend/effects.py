@@ -12,7 +12,7 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.mapping.rules import LISTS
+from moorage.keystone.mapping.rules import LISTS, revokes_roles
 
 from .edits import id_source, source_edits, value_entries
 from .ldap.stored import effective_options
@@ -118,6 +118,17 @@ class _Rule(NamedTuple):
         """Whether this rule matches everyone whom the other matches, and gives them at least as much."""
         matches = all(any(map(condition.follows_from, other.conditions)) for condition in self.conditions)
         return matches and other.grants <= self.grants and bool(self.user or not other.user)
+
+
+def of_mappings(old: JsonObject | None, new: JsonObject | None) -> frozenset[Effect]:
+    """Compare the rules and schema versions of two mappings. None means that there is no mapping."""
+    if not old or not new:
+        return of_access(widens=bool(new), cuts=bool(old))
+
+    revoked = revokes_roles(old.get("schema_version") or "")
+    revokes = revokes_roles(new.get("schema_version") or "")
+    access = of_access(widens=revoked and not revokes, cuts=revokes and not revoked)
+    return access | of_rules(old["rules"], new["rules"])
 
 
 def of_rules(old: Sequence[JsonObject] | None, new: Sequence[JsonObject] | None) -> frozenset[Effect]:

@@ -274,7 +274,7 @@ class BackendState:
     @cached_property
     def desired_objects(self) -> DesiredObjects | None:
         """The desired federation objects, or None if the backend is not federated."""
-        return desired_objects_of(self.backend)
+        return desired_objects_of(self.backend, self.objects)
 
     @property
     def assignments(self) -> tuple[Assignment, ...]:

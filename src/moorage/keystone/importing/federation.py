@@ -14,7 +14,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.unfilled import MARKER, placeholder
 from moorage.keystone.backend.federation.claim_names import MELLON, OIDC, bare_name, is_key, suggested_key
-from moorage.keystone.mapping.rules import LISTS
+from moorage.keystone.mapping.rules import LISTS, honors_domains, revokes_roles
 from moorage.keystone.types.federation import MappingLocal, MappingRemote
 
 from .result import Imported
@@ -33,7 +33,7 @@ class Provider(NamedTuple):
     client_id: str | None = None
 
 
-def convert(file: str, rules: Sequence[JsonObject], provider: Provider, result: Imported, *, schema_2: bool) -> None:
+def convert(file: str, rules: Sequence[JsonObject], provider: Provider, result: Imported, *, version: str) -> None:
     """Fill in `result` from rules that match Keystone's schema."""
     type_ = provider.type or _detect_type(file, rules, provider)
     claims = (
@@ -46,9 +46,14 @@ def convert(file: str, rules: Sequence[JsonObject], provider: Provider, result: 
         }
         for at, rule in enumerate(rules)
     ]
-    if schema_2 and any("domain" in local for rule in rules for local in rule["local"]):
+    if revokes_roles(version):
         result.left_out.append(
-            "schema_version: with 2.0, a local entry's domain is also the default for users and projects;"
+            f"schema_version: with {version}, a login revokes the project roles that the rules no longer grant,"
+            " and a manifest cannot declare that; adopt the existing identity provider, which keeps the version"
+        )
+    if honors_domains(version) and any("domain" in local for rule in rules for local in rule["local"]):
+        result.left_out.append(
+            f"schema_version: with {version}, a local entry's domain is also the default for users and projects;"
             " set the domain of each user and project"
         )
     if type_ == "oidc":

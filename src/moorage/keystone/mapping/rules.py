@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule
@@ -14,7 +14,23 @@ SCHEMA_2: Final = "2.0"
 """The attribute mapping schema that allows a domain for each project."""
 
 
-def keystone_rules(mappings: Sequence[MappingRule] | None, domain: str = "") -> list[JsonObject]:
+class Schema(NamedTuple):
+    """The schema of an existing mapping.
+
+    Args:
+        users_follow_entry: the mapping relies on the default of schema 2.0 for a user's domain.
+    """
+
+    version: str = ""
+    users_follow_entry: bool = False
+
+
+NO_SCHEMA: Final = Schema()
+
+
+def keystone_rules(
+    mappings: Sequence[MappingRule] | None, domain: str = "", kept: Schema = NO_SCHEMA
+) -> list[JsonObject]:
     """Build a mapping's `rules` for a backend of this domain.
 
     A project without roles gets an empty list, because Keystone requires the key.
@@ -23,10 +39,11 @@ def keystone_rules(mappings: Sequence[MappingRule] | None, domain: str = "") -> 
         {"local": [_local(item) for item in rule.local], "remote": [remote_entry(item) for item in rule.remote]}
         for rule in mappings or ()
     ]
-    if domain and needs_schema_2(rules):
+    if domain and honors_domains(version_for(rules, kept)):
         for rule in rules:
+            user_domain = rule["local"][-1].get("domain") if kept.users_follow_entry else None
             for local in rule["local"]:
-                _default_domains(local, domain)
+                _default_domains(local, domain, user_domain)
     return rules
 
 
@@ -36,13 +53,40 @@ def needs_schema_2(rules: Sequence[JsonObject]) -> bool:
     )
 
 
-def _default_domains(local: JsonObject, domain: str) -> None:
+def version_for(rules: Sequence[JsonObject], kept: Schema) -> str:
+    """Return the schema version to store the rules with, or "" for Keystone's default."""
+    return newest(kept.version, SCHEMA_2 if needs_schema_2(rules) else "")
+
+
+def newest(*versions: str) -> str:
+    return max(versions, key=_number)
+
+
+def honors_domains(version: str) -> bool:
+    return _number(version) >= 2
+
+
+def revokes_roles(version: str) -> bool:
+    """Whether a login removes the user's project roles that the rules no longer grant."""
+    return _number(version) >= 3
+
+
+def _number(version: str) -> float:
+    """Keystone also compares versions as numbers."""
+    return float(version or 0)
+
+
+def has_user_without_domain(rules: Sequence[JsonObject]) -> bool:
+    return any("domain" not in local["user"] for rule in rules for local in rule["local"] if "user" in local)
+
+
+def _default_domains(local: JsonObject, domain: str, user_domain: JsonObject | None) -> None:
     """Spell out the defaults of schema 1.0.
 
     Schema 2.0 fails on a project without any domain, and moves the user to the domain of the last local entry.
     """
     if local.get("user") and local["user"].get("type") != "local":
-        local["user"].setdefault("domain", {"name": domain})
+        local["user"].setdefault("domain", user_domain or {"name": domain})
     for project in local.get("projects", ()):
         project.setdefault("domain", local.get("domain") or {"name": domain})
 

@@ -394,7 +394,9 @@ class Adoption(Model):
 
     provider: AdoptedProvider | None = field(None, doc="The identity provider of an OIDC or SAML backend.")
     original: dict[str, Any] | None = field(
-        None, doc="The LDAP configuration without its password, or the mapping rules, in the format of Keystone's API."
+        None,
+        doc="The LDAP configuration without its password, or the mapping's rules and schema version,"
+        " in the format of Keystone's API.",
     )
 
 

@@ -29,10 +29,11 @@ class IdentityProvider:
 
 @dataclass(frozen=True, slots=True)
 class MappingRules:
-    """A mapping, with its rules in Keystone's JSON format."""
+    """A mapping, with its rules in Keystone's JSON format. `version` is its schema's, if Keystone reports one."""
 
     id: str
     rules: Sequence[JsonObject] = field(default=(), repr=False)
+    version: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,7 +154,7 @@ def _provider(response: JsonObject) -> IdentityProvider:
 
 def _mapping(response: JsonObject) -> MappingRules:
     item = member(response, "mapping", "id")
-    return MappingRules(item["id"], tuple(item.get("rules") or ()))
+    return MappingRules(item["id"], tuple(item.get("rules") or ()), str(item.get("schema_version") or ""))
 
 
 def _protocol(response: JsonObject) -> Protocol:

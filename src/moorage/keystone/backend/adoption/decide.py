@@ -41,7 +41,15 @@ def adoption_after(state: BackendState) -> Adoption | None:
         return Adoption(provider=_adopted_provider(state), original=_original(state))
     if stored is None and _owns_settings(state) and was_adopted(state):
         return Adoption(provider=_adopted_provider(state))
-    return _with_declared_remote_id(state, stored) if stored else None
+    return _with_declared_remote_id(state, _with_schema_version(state, stored)) if stored else None
+
+
+def _with_schema_version(state: BackendState, stored: Adoption) -> Adoption:
+    """Complete a record of release 0.4.0 or earlier, while Keystone still has the original rules."""
+    mapping = state.objects.original if state.objects else None
+    if mapping is None or stored.original != {"rules": list(mapping.rules)}:
+        return stored
+    return stored.model_copy(update={"original": _original(state)})
 
 
 def _with_declared_remote_id(state: BackendState, stored: Adoption) -> Adoption:
@@ -97,7 +105,9 @@ def _adopted_provider(state: BackendState) -> AdoptedProvider | None:
 def _original(state: BackendState) -> JsonObject | None:
     if state.external is None:
         mapping = state.objects.original if state.objects else None
-        return {"rules": list(mapping.rules)} if mapping else None
+        if mapping is None:
+            return None
+        return {"rules": list(mapping.rules), **({"schema_version": mapping.version} if mapping.version else {})}
 
     # A null would not survive the status patch, and means the same as no value.
     return {

@@ -9,10 +9,12 @@ from moorage.keystone.backend import markers
 from moorage.keystone.backend.external.decide import trial_domain_is_deleted
 from moorage.keystone.backend.external.state import RestoreConfig
 from moorage.keystone.backend.federation.decide import unused_mapping_is_deleted
-from moorage.keystone.backend.federation.desired import adoption_of
+from moorage.keystone.backend.federation.desired import DesiredObjects, adoption_of
+from moorage.keystone.backend.federation.kept_schema import saved_mapping
 from moorage.keystone.backend.federation.ownership import is_owned, owned_providers
 from moorage.keystone.backend.federation.state import (
     CreateMapping,
+    FederationObjects,
     ReleaseProvider,
     UpdateMapping,
     UpdateProtocol,
@@ -22,8 +24,9 @@ from moorage.keystone.backend.ldap.stored import effective_options
 from moorage.keystone.backend.roles.decide_directory import assigned_roles_are_revoked
 from moorage.keystone.backend.rule import POLL, Rule, RuleResult
 from moorage.keystone.backend.state import BackendState, Lookup, TagDomain
+from moorage.keystone.mapping.rules import Schema, revokes_roles, version_for
 from moorage.keystone.types.backend import FINALIZER
-from moorage.openstack.identity.federation import Protocol
+from moorage.openstack.identity.federation import MappingRules, Protocol
 from moorage.runtime.spec import Event, Finalized
 
 from .owners import declared_provider, owner_conflict, owns_config
@@ -69,7 +72,7 @@ def original_is_restored(state: BackendState) -> RuleResult:
     if on_delete(state.backend) != "Restore":
         return None
     if state.desired_objects is not None:
-        return _restore_provider(state)
+        return _restore_provider(state, state.desired_objects)
     return _restore_config(state) if state.stores_config else _refuse("Moorage cannot read an installed domain file")
 
 
@@ -93,32 +96,40 @@ def _restore_config(state: BackendState) -> RuleResult:
     return RestoreConfig(directory.domain, adoption.original)
 
 
-def _restore_provider(state: BackendState) -> RuleResult:
+def _restore_provider(state: BackendState, desired: DesiredObjects) -> RuleResult:
     provider = declared_provider(state)
-    adoption = state.backend.status.adoption
+    saved = saved_mapping(state.backend)
     adopted = adoption_of(state.backend)
     objects = state.objects
     if provider is None or objects is None or not is_owned(state, provider):
         return None
-    if adoption is None or adoption.original is None or adopted is None or adopted.mapping is None:
+    if saved is None or adopted is None:
         return _refuse("none were saved for this identity provider")
 
     protocol = objects.protocol(provider.id, adopted.protocol)
-    saved = adoption.original["rules"]
     if protocol is None:
         return _refuse(f"protocol {adopted.protocol} no longer exists")
-    if objects.original is None and adopted.mapping not in objects.mappings:
-        return CreateMapping(adopted.mapping, saved)
-    if objects.original is not None and list(objects.original.rules) != saved:
-        is_ours = state.desired_objects is not None and adopted.mapping == state.desired_objects.mapping
-        return (
-            UpdateMapping(adopted.mapping, saved) if is_ours else _refuse(f"someone edited mapping {adopted.mapping}")
-        )
-    if protocol.mapping_id != adopted.mapping:
-        return UpdateProtocol(provider.id, Protocol(protocol.id, adopted.mapping, protocol.remote_id_attribute))
+    if step := _restore_mapping(desired, objects, saved):
+        return step
+    if protocol.mapping_id != saved.id:
+        return UpdateProtocol(provider.id, Protocol(protocol.id, saved.id, protocol.remote_id_attribute))
     if set(provider.remote_ids) != set(adopted.remote_ids):
         return UpdateProvider(provider.id, {"remote_ids": list(adopted.remote_ids)}, "remote_ids")
     return None
+
+
+def _restore_mapping(desired: DesiredObjects, objects: FederationObjects, saved: MappingRules) -> RuleResult:
+    found = objects.original
+    revoking = desired.version if revokes_roles(desired.version) else ""
+    version = saved.version or version_for(saved.rules, Schema(revoking))
+    if found is None:
+        return None if saved.id in objects.mappings else CreateMapping(saved.id, saved.rules, version)
+
+    if list(found.rules) == list(saved.rules) and saved.version in ("", found.version):
+        return None
+    if saved.id != desired.mapping:
+        return _refuse(f"someone edited mapping {saved.id}")
+    return UpdateMapping(saved.id, saved.rules, version)
 
 
 def files_are_kept(state: BackendState) -> RuleResult:

@@ -12,10 +12,9 @@ from typing import Any, Final
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.roles.apply import for_each, with_error
 from moorage.keystone.backend.state import BackendState, Failure
-from moorage.keystone.mapping.rules import SCHEMA_2, needs_schema_2
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Conflict, Identity, NotFound
-from moorage.openstack.identity.federation import IdentityProvider
+from moorage.openstack.identity.federation import IdentityProvider, MappingRules
 from moorage.runtime.spec import Event
 
 from .observe import remote_id_owner
@@ -165,18 +164,18 @@ async def _mapping(state: BackendState, identity: Identity, plan: CreateMapping 
     created = isinstance(plan, CreateMapping)
     write = identity.federation.create_mapping if created else identity.federation.update_mapping
     try:
-        result = await write(plan.id, plan.rules, SCHEMA_2 if needs_schema_2(plan.rules) else "")
+        result = await write(plan.id, plan.rules, plan.version)
     except NotFound:
         return _updated(state, _objects(state).without_mapping(plan.id))
     except Conflict:
         found = await identity.federation.mapping(plan.id)
-        return _updated(state, _objects(state).with_mapping(plan.id, found.rules if found else ()))
+        return _updated(state, _objects(state).with_mapping(found or MappingRules(plan.id)))
     event = (
         _normal("MappingCreated", f"created mapping {plan.id}")
         if created
         else _normal("MappingUpdated", f"updated mapping {plan.id}")
     )
-    return _updated(state, _objects(state).with_mapping(plan.id, plan.rules if result else ()), event)
+    return _updated(state, _objects(state).with_mapping(replace(result, rules=plan.rules)), event)
 
 
 async def _protocol(state: BackendState, identity: Identity, plan: CreateProtocol | UpdateProtocol) -> BackendState:

@@ -162,7 +162,7 @@ def protocol_uses_our_mapping(state: BackendState) -> RuleResult:
     mapping = protocol_of(state, desired).mapping_id
     if found is None or found.mapping_id == mapping:
         return None
-    if not uses_original(state) and not same_rules(objects.mappings.get(mapping, ()), desired.rules):
+    if not uses_original(state) and not desired.has_mapping_in(objects):
         return None
     return UpdateProtocol(desired.provider, Protocol(found.id, mapping, found.remote_id_attribute))
 

@@ -12,7 +12,7 @@ from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, failed
 from moorage.keystone.backend.state import BackendState
 
 from .applied import covers
-from .desired import same_rules, why_no_rules
+from .desired import why_no_rules
 from .ownership import desired_and_observed, ownership_conflict, uses_original
 from .state import CreateGroups, CreateMapping, MappingPlan, UpdateMapping
 
@@ -63,10 +63,9 @@ def mapping_is_current(state: BackendState) -> RuleResult:
     if (pair := desired_and_observed(state)) is None or uses_original(state):
         return None
     desired, objects = pair
-    found = objects.mappings.get(desired.mapping)
-    if found is None:
-        return CreateMapping(desired.mapping, desired.rules)
-    return None if same_rules(found, desired.rules) else UpdateMapping(desired.mapping, desired.rules)
+    if desired.mapping not in objects.mappings:
+        return CreateMapping(desired.mapping, desired.rules, desired.version)
+    return None if desired.has_mapping_in(objects) else UpdateMapping(desired.mapping, desired.rules, desired.version)
 
 
 def groups_exist(state: BackendState) -> RuleResult:

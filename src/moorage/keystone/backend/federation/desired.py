@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend import markers
-from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.mapping.rules import NO_SCHEMA, Schema, keystone_rules, version_for
 from moorage.keystone.types.backend import (
     AdoptedProvider,
     Applied,
@@ -20,7 +20,9 @@ from moorage.keystone.types.backend import (
 from moorage.keystone.types.federation import FederationGroup
 
 from . import native_claims
+from .kept_schema import kept_schema
 from .sidecar import federated, is_registrable, provider_name
+from .state import FederationObjects
 
 NAME_LIMIT: Final = 64
 """Longest ID that Keystone's tables can store."""
@@ -40,30 +42,46 @@ class DesiredObjects:
     client_id: str = ""
     declared_rules: tuple[JsonObject, ...] = field(default=(), repr=False)
     """The rules without the conditions that Moorage adds."""
+    version: str = ""
+    """The mapping's schema version, or "" for Keystone's default."""
+
+    def has_mapping_in(self, objects: FederationObjects) -> bool:
+        """Whether the backend's own mapping has these rules and this schema version."""
+        version = objects.versions.get(self.mapping)
+        if self.version and version and version != self.version:
+            return False
+        return same_rules(objects.mappings.get(self.mapping, ()), self.rules)
 
 
-def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | None:
+def desired_objects_of(
+    backend: KeystoneIdentityBackend, objects: FederationObjects | None = None
+) -> DesiredObjects | None:
     """Return the desired objects, or None if the backend is not federated."""
     block = federated(backend)
     provider = provider_name(backend)
     if block is None or backend.spec.type not in ("OIDC", "SAML"):
         return None
+
     adopted = adoption_of(backend)
     attribute = adopted.remote_id_attribute if adopted and adopted.protocol == block.protocol_id else None
+    kept = kept_schema(backend, objects, objects.protocol(provider, block.protocol_id)) if objects else NO_SCHEMA
+    rules = rules_of(backend.spec, adopted, kept)
+
     return DesiredObjects(
         provider=provider,
         mapping=mapping_of(f"{provider}-moorage" if adopted else provider),
         protocol=block.protocol_id,
         remote_id=block.remote_id,
         attribute=native_claims.remote_id_key(backend.spec) if attribute is None else attribute,
-        rules=tuple(rules_of(backend.spec, adopted)),
+        rules=tuple(rules),
+        version=version_for(rules, kept),
         declared_rules=tuple(keystone_rules(backend.spec.mappings)),
         client_id=backend.spec.oidc.client_id if backend.spec.oidc else "",
         groups=backend.spec.groups or (),
     )
 
 
-def rules_of(spec: Spec, adopted: AdoptedProvider | None = None) -> list[JsonObject]:
+def rules_of(spec: Spec, adopted: AdoptedProvider | None = None, kept: Schema = NO_SCHEMA) -> list[JsonObject]:
     """Build the mapping. If Keystone cannot register the remote ID, every rule requires it instead.
 
     On an ExternalKeystone every rule requires it, so that none matches without a login at this provider, whatever
@@ -71,7 +89,7 @@ def rules_of(spec: Spec, adopted: AdoptedProvider | None = None) -> list[JsonObj
 
     The added entries come last and give no value, so placeholders keep their meaning.
     """
-    rules = keystone_rules(spec.mappings, spec.domain.name)
+    rules = keystone_rules(spec.mappings, spec.domain.name, kept)
     block = spec.oidc or spec.saml
     external = spec.keystone_ref.is_external
     if external and (block is None or any(native_claims.check_rules(spec))):

@@ -7,7 +7,7 @@ assignment queries that `roles.lookup` chooses.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -35,9 +35,17 @@ async def with_objects(state: BackendState, identity: Identity, names: NameCache
         _providers(state, desired, identity), _mappings(state, desired, identity)
     )
     protocols = await _protocols(providers, identity)
-    found = FederationObjects(providers, protocols, mappings)
+    found = FederationObjects(providers, protocols)
+    for mapping in mappings:
+        found = found.with_mapping(mapping)
+
     found = replace(found, original=await _original(state, desired, found, identity))
-    found = replace(found, users=await _users(replace(state, objects=found), desired, mappings, identity))
+    if replaced := await _replaced_mapping(state, desired, found, identity):
+        found = replace(found, versions={**found.versions, replaced.id: replaced.version})
+
+    state = replace(state, objects=found)
+    desired = state.desired_objects or desired  # the rules depend on the observed schema version
+    found = replace(found, users=await _users(state, desired, found.mappings, identity))
     if state.terminating:
         return replace(state, objects=found)
 
@@ -55,10 +63,10 @@ async def _providers(
     return {item.id: item for item in found if item}
 
 
-async def _mappings(state: BackendState, desired: DesiredObjects, identity: Identity) -> Mapping[str, list[JsonObject]]:
+async def _mappings(state: BackendState, desired: DesiredObjects, identity: Identity) -> list[MappingRules]:
     names = [desired.mapping, *(item.mapping for item in applied_of(state.backend).identity_providers)]
     found = await asyncio.gather(*(identity.federation.mapping(name) for name in dict.fromkeys(names)))
-    return {item.id: list(item.rules) for item in found if item}
+    return [item for item in found if item]
 
 
 async def _original(
@@ -75,8 +83,22 @@ async def _original(
     if id is None:
         return None
     if id in found.mappings:
-        return MappingRules(id, found.mappings[id])
+        return MappingRules(id, found.mappings[id], found.versions[id])
     return await identity.federation.mapping(id)
+
+
+async def _replaced_mapping(
+    state: BackendState, desired: DesiredObjects, found: FederationObjects, identity: Identity
+) -> MappingRules | None:
+    """Return the mapping that the protocol uses until it moves to the backend's own."""
+    protocol = found.protocol(desired.provider, desired.protocol)
+    if protocol is None or protocol.mapping_id == desired.mapping:
+        return None
+    if found.original and found.original.id == protocol.mapping_id:
+        return found.original
+    if desired.mapping in found.mappings and not may_adopt(state.backend):
+        return None  # someone pointed the protocol elsewhere
+    return await identity.federation.mapping(protocol.mapping_id)
 
 
 async def _protocols(providers: Iterable[str], identity: Identity) -> Mapping[str, tuple[Protocol, ...]]:
@@ -86,7 +108,7 @@ async def _protocols(providers: Iterable[str], identity: Identity) -> Mapping[st
 
 
 async def _users(
-    state: BackendState, desired: DesiredObjects, mappings: Mapping[str, list[JsonObject]], identity: Identity
+    state: BackendState, desired: DesiredObjects, mappings: Mapping[str, Sequence[JsonObject]], identity: Identity
 ) -> Mapping[str, str]:
     """Find foreign protocols that use a mapping about to be changed or deleted.
 
@@ -100,7 +122,7 @@ async def _users(
     return {id: user for id, user in found.items() if user}
 
 
-def _will_change(state: BackendState, desired: DesiredObjects, id: str, rules: list[JsonObject]) -> bool:
+def _will_change(state: BackendState, desired: DesiredObjects, id: str, rules: Sequence[JsonObject]) -> bool:
     """Whether the mapping is about to be deleted, or overwritten by adoption."""
     if id != desired.mapping or (state.terminating and state.is_external):
         return True

@@ -13,6 +13,7 @@ from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.effects import are_equivalent
 from moorage.keystone.backend.markers import owner_of
 from moorage.keystone.backend.state import BackendState
+from moorage.keystone.mapping.rules import revokes_roles
 from moorage.keystone.types.backend import ADOPT
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
@@ -142,6 +143,8 @@ def uses_original(state: BackendState) -> bool:
     desired, objects = pair
     same_login = (adopted.protocol, adopted.declared_remote_id) == (desired.protocol, desired.remote_id)
     if objects.original is None or not same_login:
+        return False
+    if revokes_roles(desired.version) and not revokes_roles(objects.original.version):
         return False
     return any(are_equivalent(objects.original.rules, rules) for rules in (desired.declared_rules, desired.rules))
 

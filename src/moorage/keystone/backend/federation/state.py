@@ -24,6 +24,7 @@ class FederationObjects:
         users: for each mapping about to be changed or deleted, a foreign protocol that uses it.
         original: the mapping of a protocol that is about to be adopted, or the one that it had at its adoption.
         released: the providers that this reconcile left in Keystone without a marker.
+        versions: the schema versions of `mappings` and of the mapping that they replace, by ID.
     """
 
     providers: Mapping[str, IdentityProvider] = field(default_factory=dict)
@@ -33,6 +34,7 @@ class FederationObjects:
     users: Mapping[str, str] = field(default_factory=dict)
     original: MappingRules | None = None
     released: tuple[str, ...] = ()
+    versions: Mapping[str, str] = field(default_factory=dict)
 
     def with_provider(self, provider: IdentityProvider) -> FederationObjects:
         protocols = {provider.id: (), **self.protocols}
@@ -49,12 +51,16 @@ class FederationObjects:
         left = tuple(item for item in self.protocols.get(provider, ()) if item.id != id)
         return replace(self, protocols={**self.protocols, provider: left})
 
-    def with_mapping(self, id: str, rules: Sequence[JsonObject]) -> FederationObjects:
-        original = MappingRules(id, rules) if self.original and self.original.id == id else self.original
-        return replace(self, mappings={**self.mappings, id: rules}, original=original)
+    def with_mapping(self, mapping: MappingRules) -> FederationObjects:
+        return replace(
+            self,
+            mappings={**self.mappings, mapping.id: mapping.rules},
+            versions={**self.versions, mapping.id: mapping.version},
+            original=mapping if self.original and self.original.id == mapping.id else self.original,
+        )
 
     def without_mapping(self, id: str) -> FederationObjects:
-        return replace(self, mappings=_without(self.mappings, id))
+        return replace(self, mappings=_without(self.mappings, id), versions=_without(self.versions, id))
 
     def protocol(self, provider: str, id: str) -> Protocol | None:
         return next((item for item in self.protocols.get(provider, ()) if item.id == id), None)
@@ -113,12 +119,14 @@ class ReleaseProvider:
 class CreateMapping:
     id: str
     rules: Sequence[JsonObject]
+    version: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class UpdateMapping:
     id: str
     rules: Sequence[JsonObject]
+    version: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,3 +13,4 @@ CreateMapping:
       any_one_of:
       - https://idp.example.org/realms/corp
     - type: HTTP_OIDC_PREFERRED_USERNAME
+  version: ''
