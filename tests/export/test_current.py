@@ -1,5 +1,6 @@
 """`moorage export --current`: conflicts with a deployment, merging into it, and files that cannot be read."""
 
+import base64
 import re
 
 import pytest
@@ -57,7 +58,17 @@ def ceph_mount(**fields):
     return {"kind": "OpenStackControlPlane", "spec": {"extraMounts": [{"extraVol": [extra]}]}}
 
 
+def adopting(documents):
+    documents[0]["spec"]["domain"]["mode"] = "Adopt"
+    return [STOCK, *documents]
+
+
 CONFLICTS = {
+    "RemoteIDNotPassed": [
+        ("plain", adopting(saml()), "keystone.conf", "[federation]\nremote_id_attribute = MELLON_issuer\n"),
+        (KOLLA, adopting(oidc()), "globals.yml", {"keystone_remote_id_attribute_oidc": "HTTP_OIDC_CLAIM_ISS"}),
+        (HELM, adopting(oidc()), "values.yaml", {"conf": {"keystone": {"openid": {"remote_id_attribute": "ISS"}}}}),
+    ],
     "OIDCReplaced": [
         ("plain", OIDC, "sites-enabled/keystone.conf", SITE),
         (KOLLA, [KOLLA_FEDERATED, *oidc()], "globals.d/sso.yml", PROVIDERS),
@@ -182,6 +193,18 @@ def test_conflict_stops_the_export(tmp_path, reason, case):
 )
 def test_unrelated_settings_are_no_conflict(tmp_path, layout, documents, current):
     assert export_into(tmp_path, documents, layout, current).files
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_adopted_provider_keeps_the_usual_remote_id_attribute(tmp_path, layout):
+    conf = "[federation]\nremote_id_attribute = other\n[openid]\nremote_id_attribute = HTTP_OIDC_ISS\n"
+
+    result = export_into(tmp_path, adopting(oidc()), layout, {"keystone.conf": conf})
+
+    written = b"".join(result.files.values())
+    in_secret = re.search(rb' apache\.conf: "(.*)"', written)
+    directives = base64.b64decode(in_secret[1]) if in_secret else written
+    assert len(re.findall(rb"SetEnv \W*HTTP_OIDC_ISS", directives)) == 2
 
 
 def test_each_reason_is_accepted_separately(tmp_path):

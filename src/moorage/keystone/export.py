@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
+from moorage.keystone.backend.adoption.policy import may_adopt
+from moorage.keystone.backend.federation import remote_id_variables
 from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX, federated, provider_name
 from moorage.keystone.backend.ldap.api_config import api_config
 from moorage.keystone.backend.ldap.variant import conf_key, validated_section
@@ -43,6 +45,15 @@ class Domain:
 
 
 @dataclass(frozen=True, slots=True)
+class ExistingLogin:
+    """A protocol that the cloud may already have. Apache passes its remote ID in each of `variables`."""
+
+    provider: str
+    protocol: str
+    variables: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Identity:
     """Everything to install on one Keystone. `fallback_used` means that the files contain the fallback passphrase."""
 
@@ -50,6 +61,7 @@ class Identity:
     domains: tuple[Domain, ...]
     federation: WebServer | None
     fallback_used: bool
+    existing_logins: tuple[ExistingLogin, ...] = ()
 
     @property
     def has_oidc(self) -> bool:
@@ -124,7 +136,16 @@ def identity(
             tuple(_domain(keystone, item, domains.files[conf_key(item.domain)]) for item in served),
             web if web.attached else None,
             given is None and web_server.SECRETS_FILE in web.files,
+            tuple(_existing_logins(backends)),
         )
+
+
+def _existing_logins(backends: Iterable[AttachedBackend]) -> Iterator[ExistingLogin]:
+    for item in sorted(backends, key=lambda item: item.name):
+        backend = item.backend
+        block = federated(backend)
+        if block and (backend.spec.domain.mode == "Adopt" or may_adopt(backend)):
+            yield ExistingLogin(provider_name(backend), block.protocol_id, remote_id_variables.names(backend.spec))
 
 
 def _orphans(objects: Sequence[JsonObject], keystones: set[Key]) -> Iterator[Skipped]:

@@ -61,7 +61,7 @@ def _secret(name: str, data: dict[str, str]) -> JsonObject:
     }
 
 
-def _cloud_manifests(cloud: ExistingCloud, authority: Authority, base: str) -> list[JsonObject]:
+def cloud_manifests(cloud: ExistingCloud, authority: Authority, base: str) -> list[JsonObject]:
     spec = {
         "authURL": cloud.url,
         "publicEndpoint": f"{base}/v3",
@@ -83,7 +83,7 @@ def _cloud_manifests(cloud: ExistingCloud, authority: Authority, base: str) -> l
     ]
 
 
-def _for_external(documents: Sequence[JsonObject]) -> list[JsonObject]:
+def for_external(documents: Sequence[JsonObject]) -> list[JsonObject]:
     *secrets, backend = json.loads(json.dumps(documents))
     spec = backend["spec"]
     spec["keystoneRef"] = {"kind": "ExternalKeystone", "name": "cloud"}
@@ -103,7 +103,7 @@ def _install_from_secret(cloud: ExistingCloud, secret: JsonObject) -> None:
     (cloud.settings / "moorage.conf").symlink_to(DIRECTORY / "keystone.conf")
 
 
-def _install_from_export(cloud: ExistingCloud, documents: Sequence[JsonObject]) -> None:
+def install_from_export(cloud: ExistingCloud, documents: Sequence[JsonObject]) -> None:
     source, out = cloud.folder / "manifests.yaml", cloud.folder / "exported"
     source.write_text(yaml.safe_dump_all(documents))
     argv = [sys.executable, "-m", "moorage.cli", "export", str(source), "--out", str(out)]
@@ -121,7 +121,7 @@ async def _attach(kubeconfig: Path, cloud: ExistingCloud, documents: Sequence[Js
         for name in names:
             await api.until(BACKEND, name, holds("ConfigProjected", "False", "WaitingForWebServer"), limit=90)
         if export:
-            _install_from_export(cloud, documents)
+            install_from_export(cloud, documents)
         else:
             expected = {"saml-sp-metadata.xml", f"oidc-{ACME}.conf", f"oidc-{BETA}.conf"}
             secret = await api.until(SECRETS, "cloud-federation", lambda obj: expected <= set(obj["data"]), limit=90)
@@ -148,8 +148,8 @@ def attach(
         origin: the trusted dashboard.
         export: take the files from `moorage export` instead of the operator's Secret.
     """
-    documents = _cloud_manifests(cloud, authority, base)
-    documents += [document for found in backends.values() for document in _for_external(found)]
+    documents = cloud_manifests(cloud, authority, base)
+    documents += [document for found in backends.values() for document in for_external(found)]
     (cloud.settings / "dashboard.conf").write_text(f"[federation]\ntrusted_dashboard = {origin}\n")
     cloud.start()
     with machine(cloud.folder / "operator", "--federation-metadata-allow-cidrs", "127.0.0.0/24") as operator:

@@ -228,3 +228,17 @@ async def test_immutable_domain_is_adopted_without_a_tag(env):
     await env.converge()
 
     assert await env.reason("Ready") == "AllReady"
+
+
+@pytest.mark.parametrize(
+    ("attribute", "reason"), [("HTTP_OIDC_ISS", "MappingsApplied"), ("OIDC_CLAIM_iss", "ChangeHeldBack")]
+)
+async def test_remote_id_attribute_must_be_one_that_apache_sets(env, attribute, reason):
+    populate(env.cloud, "OIDC")
+    env.cloud.federated.protocols["corp", "openid"]["remote_id_attribute"] = attribute
+
+    await adopt(env, "OIDC")
+
+    condition = await env.condition("MappingsReady")
+    assert condition["reason"] == reason
+    assert ("spec.oidc.remoteIDAttribute" in condition["message"]) == (reason == "ChangeHeldBack")

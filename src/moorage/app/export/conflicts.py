@@ -31,6 +31,7 @@ def find(cloud: Cloud) -> Iterator[Conflict]:
         yield from _replaced_oidc(cloud.identity, current)
         yield from _replaced_login_paths(cloud.logins, current)
         yield from _replaced_settings(cloud.identity.federation, current)
+        yield from _remote_id_attributes(cloud.identity, current)
     for backend in cloud.volumes:
         yield from _other_backends(backend, current)
         yield from _storage(backend, current)
@@ -139,6 +140,21 @@ def _replaced_settings(federation: WebServer, current: Deployment) -> Iterator[C
                 "the export removes or reorders [auth] methods, which changes the meaning of existing tokens; set"
                 f" spec.authMethods to [{', '.join(before)}]",
             )
+
+
+def _remote_id_attributes(identity: Identity, current: Deployment) -> Iterator[Conflict]:
+    for login in identity.existing_logins:
+        own = current.option(login.protocol, "remote_id_attribute")
+        option = own if own.text() else current.option("federation", "remote_id_attribute")
+        if option.is_unresolved() or option.text() in ("", *login.variables):
+            continue
+
+        yield Conflict(
+            Reason.REMOTE_ID_NOT_PASSED,
+            option.place,
+            f"the export does not set {option.text()}, so logins through an adopted provider {login.provider} would"
+            f" fail; set [{login.protocol}] remote_id_attribute to {login.variables[0]} in the same change",
+        )
 
 
 def _other_backends(backend: VolumeBackend, current: Deployment) -> Iterator[Conflict]:

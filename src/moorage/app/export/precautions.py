@@ -44,6 +44,11 @@ def _identity(identity: Identity, layout: str) -> Iterator[Step]:
             " dashboards at each provider's own path, as the exported Horizon settings do, and register the redirect"
             f" URI {identity.keystone.public_base}{REDIRECT_PATH} at each provider."
         )
+    for login in identity.existing_logins:
+        yield Step(
+            f"If the cloud already has the provider {login.provider}, check that Apache loads mod_env, and that any"
+            f" remote_id_attribute on its protocol or in keystone.conf is one of: {', '.join(login.variables)}."
+        )
     if identity.federation:
         settings = identity.federation.settings
         options = ", ".join(f"[{section}] {name}" for section in sorted(settings) for name in settings[section])

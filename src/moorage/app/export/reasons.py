@@ -20,5 +20,6 @@ class Reason(StrEnum):
     NFS_IN_CLUSTER = "NFSInCluster"
     NOVA_KEYRING_MISSING = "NovaKeyringMissing"
     OIDC_REPLACED = "OIDCReplaced"
+    REMOTE_ID_NOT_PASSED = "RemoteIDNotPassed"
     SETTING_INCOMPATIBLE = "SettingIncompatible"
     USER_IDS_CHANGED = "UserIDsChanged"

@@ -37,6 +37,9 @@ def _kolla_keystone(deployment: Deployment, file: str) -> None:
     methods = "password,token,openid,application_credential" if federated else ",".join(DEFAULT_METHODS)
     deployment.add_default("auth", "methods", methods, file)
 
+    if (attribute := deployment.variable("keystone_remote_id_attribute_oidc")).is_set:
+        deployment.add_default("openid", "remote_id_attribute", attribute.text(), attribute.place)
+
 
 def _kolla_cinder(deployment: Deployment) -> None:
     variable = deployment.variable

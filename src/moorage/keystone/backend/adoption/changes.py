@@ -12,11 +12,12 @@ from moorage.core.meta import JsonObject
 from moorage.core.urls import without_user
 from moorage.keystone.backend.edits import id_source
 from moorage.keystone.backend.effects import Effect, of_option, of_rules
+from moorage.keystone.backend.federation import remote_id_variables
 from moorage.keystone.backend.identity_gate import is_forced
 from moorage.keystone.backend.ldap.stored import effective_options
 from moorage.keystone.backend.ldap.variant import OPTIONS
 from moorage.keystone.backend.state import BackendState
-from moorage.keystone.types.backend import FORCE_ROLLOUT
+from moorage.keystone.types.backend import FORCE_ROLLOUT, Spec
 
 from .owners import declared_provider
 
@@ -123,6 +124,10 @@ def provider_changes(state: BackendState) -> Iterator[Edit]:
         before = ", ".join(sorted(provider.remote_ids))
         yield Edit(path, before, f"{before}, {without_user(desired.remote_id)}", _may(Effect.WIDENS_ACCESS))
 
+    protocol = objects.protocol(provider.id, desired.protocol)
+    if protocol and provider.remote_ids:
+        yield from _attribute_changes(spec, protocol.remote_id_attribute)
+
     protocols = ", ".join(sorted(item.id for item in objects.protocols.get(provider.id, ())))
     if protocols and objects.protocol(provider.id, desired.protocol) is None:
         path = f"spec.{spec.type.lower()}.protocolID"
@@ -132,3 +137,13 @@ def provider_changes(state: BackendState) -> Iterator[Edit]:
     if added:
         roles = ", ".join(f"role {item.role} for {item.group} on {item.project or 'the domain'}" for item in added)
         yield Edit("spec.groups", "", roles, _may(Effect.WIDENS_ACCESS))
+
+
+def _attribute_changes(spec: Spec, attribute: str) -> Iterator[Edit]:
+    variables = remote_id_variables.names(spec)
+    if attribute and attribute not in variables:
+        effect = (
+            "logins would stop with Moorage's Apache settings, which do not set the protocol's remote_id_attribute;"
+            f" change that to {variables[0]} in Keystone"
+        )
+        yield Edit(f"spec.{spec.type.lower()}.remoteIDAttribute", attribute, variables[0], effect)

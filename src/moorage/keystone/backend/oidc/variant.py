@@ -11,7 +11,7 @@ from urllib.parse import quote
 
 from moorage.core.urls import url_fault
 from moorage.keystone.backend.ca_bundles import UnusableBundle, certificates
-from moorage.keystone.backend.federation import native_claims
+from moorage.keystone.backend.federation import native_claims, remote_id_variables
 from moorage.keystone.backend.federation import sidecar as federation
 from moorage.keystone.backend.federation.admission import (
     check_called,
@@ -370,7 +370,7 @@ def _forward_claims(backend: KeystoneIdentityBackend) -> apache.Lines:
     Apache passes environment variables instead.
     """
     if backend.spec.keystone_ref.is_external:
-        return _pass_as_variables()
+        return (*_pass_as_variables(), *remote_id_variables.directives(backend.spec))
     lines = [apache.directive("RequestHeader", "unset", name) for name in _TOKENS]
     for header in sorted(federation.stripped(backend)):
         if not header.startswith(_PREFIX):

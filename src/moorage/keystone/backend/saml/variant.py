@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from moorage.core.cluster_domain import service_host
 from moorage.core.invisible import escaped
-from moorage.keystone.backend.federation import native_claims
+from moorage.keystone.backend.federation import native_claims, remote_id_variables
 from moorage.keystone.backend.federation import sidecar as federation
 from moorage.keystone.backend.federation.admission import (
     check_embedded,
@@ -262,7 +262,12 @@ def _native_directives(backend: KeystoneIdentityBackend, saml: Saml, base: Publi
     protocol = saml.protocol_id
     files = (f"{folder}/{name}" for name in (SP_KEY, SP_CERTIFICATE, SP_METADATA, IDP_METADATA))
     module = _module(saml, base, base.prefix + federation.mellon_path(provider, protocol), *files)
-    lines = (*module, apache.directive("MellonVariable", "moorage"), *_require_login())
+    lines = (
+        *module,
+        apache.directive("MellonVariable", "moorage"),
+        *_require_login(),
+        *remote_id_variables.directives(backend.spec),
+    )
     return (
         *apache.section("Location", base.prefix + federation.websso_path(provider, protocol), lines),
         *apache.section("Location", base.prefix + federation.auth_path(provider, protocol), lines),
