@@ -12,7 +12,7 @@ from moorage.cinder.scripts.run_backup import open_without_truncating
 from moorage.cinder.workload import health
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
-from moorage.openstack.options import read_ini
+from moorage.render.ini import read_ini
 
 EXPORT = {"server": "vault.example.com", "path": "/backups", "mountOptions": "nfsvers=4.1,soft,port=2050"}
 POOL = {

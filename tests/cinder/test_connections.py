@@ -16,7 +16,7 @@ from moorage.cinder.workload.baseline import ANNOTATION, baseline_of
 from moorage.core.secret_data import SecretFault, secret_data
 from moorage.openstack.external import kinds
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, NETWORK_POLICY, SECRET
-from moorage.openstack.options import read_ini
+from moorage.render.ini import read_ini
 from moorage.runtime.offline import lint
 
 URL_ONLY = {"secretRef": {"name": "url"}}

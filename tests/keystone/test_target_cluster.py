@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import socket
 import subprocess
 from dataclasses import dataclass
 from datetime import timedelta
@@ -30,6 +31,7 @@ from tests.real.target import (
 from tests.runtime.conftest import find
 from tests.waiting import until
 
+from moorage.core import cluster_domain
 from moorage.core.meta import Key, key_of
 from moorage.keystone.backend import CONTROLLER as BACKEND_CONTROLLER
 from moorage.keystone.service.controller import build_controller
@@ -209,10 +211,15 @@ async def test_deletion_gives_up_only_after_both_windows(env):
     assert await env.domains()
 
 
-async def test_a_directory_inside_the_target_is_not_probed_from_outside(env):
+@pytest.mark.parametrize("url", ["ldap://localhost:1", "ldap://127.0.0.1:1,ldap://ldap.directory.svc.k8s.test:1"])
+async def test_a_directory_inside_the_target_is_not_probed_from_outside(env, monkeypatch, url):
+    resolve = socket.getaddrinfo
+    monkeypatch.setattr(socket, "getaddrinfo", lambda _host, *args, **options: resolve("127.0.0.1", *args, **options))
+    monkeypatch.setattr(cluster_domain, "_domain", "k8s.test")
+
     await register(env.home, kubeconfig=env.target.kubeconfig)
     inside = backend(LDAP.name, "corp")
-    inside["spec"]["ldap"]["url"] = "ldap://localhost:1"
+    inside["spec"]["ldap"]["url"] = url
     await env.home.create(BACKEND.resource, inside)
     await env.reaches(BACKEND, LDAP, "DirectoryReachable", "Unknown/ProbeNotPossible", "target cluster edge")
 

@@ -9,8 +9,7 @@ from hypothesis import strategies as st
 from oslo_config import types
 
 from moorage.openstack.option_types import OptionType, OptionTypes
-from moorage.openstack.options import read_ini
-from moorage.render.ini import render_ini
+from moorage.render.ini import read_ini, render_ini
 
 KEYSTONE, CINDER = "moorage.keystone.service", "moorage.cinder"
 VALUES = (

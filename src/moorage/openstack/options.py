@@ -80,17 +80,3 @@ def normalized(config: Sections) -> dict[str, dict[str, str]]:
     for section in sorted(config):
         found.setdefault(section_name(section), {}).update(config[section])
     return found
-
-
-def read_ini(text: str) -> dict[str, dict[str, str]]:
-    """Invert `render_ini`. A multi-valued option keeps its last value."""
-    found: dict[str, dict[str, str]] = {}
-    section: dict[str, str] = {}
-    for line in text.split("\n"):
-        key, separator, value = (part.strip() for part in line.partition("="))
-        if line.startswith("["):
-            section = found.setdefault(line[1:-1], {})
-        elif separator:
-            quoted = len(value) > 1 and value[0] == value[-1] == '"'
-            section[key] = (value[1:-1] if quoted else value).replace(r"\$", "$")
-    return found

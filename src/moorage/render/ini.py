@@ -64,3 +64,17 @@ def encode(value: str, section: str = "", key: str = "") -> str:
 
 def _needs_quotes(value: str) -> bool:
     return value != value.strip() or (value[:1] in _QUOTES and value[:1] == value[-1:])
+
+
+def read_ini(text: str) -> dict[str, dict[str, str]]:
+    """Invert `render_ini`. A multi-valued option keeps its last value."""
+    found: dict[str, dict[str, str]] = {}
+    section: dict[str, str] = {}
+    for line in text.split("\n"):
+        key, separator, value = (part.strip() for part in line.partition("="))
+        if line.startswith("["):
+            section = found.setdefault(line[1:-1], {})
+        elif separator:
+            quoted = len(value) > 1 and value[0] == value[-1] == '"'
+            section[key] = (value[1:-1] if quoted else value).replace(r"\$", "$")
+    return found

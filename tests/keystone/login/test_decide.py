@@ -23,7 +23,7 @@ from moorage.keystone.login.facts import (
     NoAnswer,
     Project,
 )
-from moorage.keystone.login.precautions import is_cluster_local, keystone_risk, recorded_refusal
+from moorage.keystone.login.precautions import keystone_risk, recorded_refusal
 from moorage.keystone.login.report import to_text
 from moorage.keystone.login.steps import Reason
 from moorage.keystone.types.backend import KIND
@@ -279,11 +279,3 @@ def test_recorded_backoff(retry_at, waits):
     declared = backend(directoryRejection=rejection | {"retryAt": format_timestamp(retry_at)})
 
     assert (recorded_refusal(declared, NOW) is not None) is waits
-
-
-@pytest.mark.parametrize(
-    ("host", "is_local"),
-    [("ldap", True), ("ldap.infra.svc", True), ("ldap.corp.test", False), ("localhost", False), ("[::1]", False)],
-)
-def test_cluster_local_names(host, is_local):
-    assert is_cluster_local(f"ldaps://{host}:636") is is_local

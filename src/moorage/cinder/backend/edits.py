@@ -8,7 +8,7 @@ from typing import Final
 from moorage.cinder.types.backend import CinderBackendSpec
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.edits import Edit
-from moorage.openstack.options import read_ini
+from moorage.render.ini import read_ini
 
 _ZONE: Final = "backend_availability_zone"
 _STRANDED: Final = (

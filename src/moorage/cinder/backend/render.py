@@ -13,9 +13,9 @@ from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import names
 from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.secret import SecretText
-from moorage.openstack.options import allowed, read_ini, unreadable
+from moorage.openstack.options import allowed, unreadable
 from moorage.render.bundle import Bundle
-from moorage.render.ini import UnsafeValue, encode, render_ini
+from moorage.render.ini import UnsafeValue, encode, read_ini, render_ini
 
 from .options import denial
 

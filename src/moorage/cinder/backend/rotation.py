@@ -7,7 +7,7 @@ from moorage.cinder.workload import key_check, names
 from moorage.cinder.workload.key_check import Hold
 from moorage.core.conditions import find
 from moorage.core.edits import CHANGE_HELD_BACK
-from moorage.openstack.options import read_ini
+from moorage.render.ini import read_ini
 from moorage.runtime.children import Remove
 
 from .manifests import labels

@@ -10,7 +10,7 @@ from typing import Final
 from moorage.cinder import ceph
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.workload.key_check import KeyFiles
-from moorage.openstack.options import read_ini
+from moorage.render.ini import read_ini
 
 from .backup import CEPH_PREFIX, CONFIG_FILE, BackupFiles
 from .backup_target import BackupTarget

@@ -11,8 +11,8 @@ from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging,
 from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.meta import JsonObject
 from moorage.openstack import oslo
-from moorage.openstack.options import allowed, ignored_options, normalized, read_ini, unreadable_message
-from moorage.render.ini import UnsafeValue, render_ini
+from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
+from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
 from . import delegation, queues
 

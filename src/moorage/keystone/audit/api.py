@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
-from urllib.parse import parse_qsl, urlsplit
+from urllib.parse import urlsplit
 
 from keystoneauth1 import exceptions
 from keystoneauth1.access import AccessInfo
@@ -20,7 +20,7 @@ from moorage.core.remote_errors import redact
 from moorage.openstack.cloud_errors import cause_of, certificate_fix
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
-from moorage.openstack.identity.requests import PAGE_LIMIT
+from moorage.openstack.identity.requests import PAGE_LIMIT, next_query
 
 _PAGE_SIZE: Final = "5000"
 """Keystone lowers this to its `max_db_limit`."""
@@ -60,7 +60,7 @@ class Api:
         query = dict(query or {})
         if path not in _PAGINATED:
             page = self.get(path, query)
-            if not page.get("truncated") and not _next_link(page):
+            if not page.get("truncated") and next_query(page) is None:
                 return Listing(_items(path, page, collection), True)
 
         query["limit"] = _PAGE_SIZE  # overrides list_limit where the release allows it
@@ -70,12 +70,12 @@ class Api:
             before = len(found)
             found |= {item.get("id", repr(item)): item for item in _items(path, page, collection)}
 
-            if not (link := _next_link(page)):
+            following = next_query(page)
+            if following is None:
                 return Listing([*found.values()], not page.get("truncated"))
             if len(found) == before:  # this list ignores `marker`
                 break
-            # Only the query is used: the link names Keystone's public host, which must not receive the token.
-            query = dict(parse_qsl(urlsplit(link).query, keep_blank_values=True))
+            query = following
 
         return Listing([*found.values()], False)
 
@@ -167,10 +167,6 @@ def _items(path: str, page: JsonObject, collection: str) -> list[JsonObject]:
     if not isinstance(items, list) or not all(isinstance(item, dict) for item in items):
         raise InvalidResponse(f"GET {path}", f"the response contains no {collection}")
     return items
-
-
-def _next_link(page: JsonObject) -> str:
-    return str((page.get("links") or {}).get("next") or "")
 
 
 def _decoded(response: Response) -> Any:

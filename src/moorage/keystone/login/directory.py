@@ -12,6 +12,7 @@ from typing import Final
 from ldap3 import BASE, DEREF_ALWAYS, DEREF_BASE, DEREF_NEVER, DEREF_SEARCH, LEVEL, SUBTREE, Connection
 from ldap3.core import results
 
+from moorage.core.cluster_domain import is_cluster_local
 from moorage.core.remote_errors import redact
 from moorage.keystone.backend.ldap.connection import ConnectionFailed, bound, without_userinfo
 from moorage.keystone.backend.ldap.products import Product, read_root_entry
@@ -22,7 +23,6 @@ from moorage.keystone.types.backend import Ldap
 
 from .account import account_attributes
 from .facts import DirectoryUser, Match
-from .precautions import is_cluster_local
 
 _LIMIT: Final = 200
 """Entries per search."""

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 from typing import Final
-from urllib.parse import urlsplit
 
-from moorage.core.cluster_domain import is_internal
 from moorage.keystone.backend.ldap.result import SETTINGS_FAULTS, Impact, ProbeResult
 from moorage.keystone.types.backend import CONFIG_PROJECTED, DIRECTORY_REACHABLE, KeystoneIdentityBackend
 
@@ -24,15 +22,6 @@ def recorded_refusal(backend: KeystoneIdentityBackend, now: datetime) -> ProbeRe
 
     message = f"no bind is tried before {rejection.retry_at}, because the last one was refused: {rejection.message}"
     return ProbeResult("False", "BindFailed", message, Impact.REJECTED)
-
-
-def is_cluster_local(url: str) -> bool:
-    """Outside the cluster, such a name could resolve to an unrelated host, which must not receive the password."""
-    try:
-        host = (urlsplit(url).hostname or "").removesuffix(".")
-    except ValueError:
-        return False
-    return is_internal(host) or not (host == "localhost" or "." in host or ":" in host)
 
 
 def keystone_risk(backend: KeystoneIdentityBackend, directory: DirectoryUser | ProbeResult, now: datetime) -> str:

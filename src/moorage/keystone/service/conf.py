@@ -10,7 +10,7 @@ from typing import Final
 from moorage.core.edits import FORCE_ROLLOUT, held_message, revision_of
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.service import PROFILE, Keystone
-from moorage.openstack.options import Sections, allowed, ignored_options, read_ini, unreadable_message
+from moorage.openstack.options import Sections, allowed, ignored_options, unreadable_message
 from moorage.openstack.oslo import (
     LOGGING_FILE,
     NO_DATABASE,
@@ -25,7 +25,7 @@ from moorage.openstack.oslo import (
     policy_rules,
 )
 from moorage.openstack.types import Logging, Middleware
-from moorage.render.ini import UnsafeValue, render_ini
+from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
 from .catalogue import option_types
 from .edits import identity_edits

@@ -6,7 +6,6 @@ rendered without every spec, so all of it stays as mounted.
 
 from __future__ import annotations
 
-import configparser
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -19,6 +18,7 @@ from moorage.keystone.backend.observe_files import data_of, mounted_secret
 from moorage.keystone.backend.unparseable import without_spec
 from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_READY, Domain, KeystoneRef, Spec
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
+from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import describe, text_at
 
@@ -119,13 +119,10 @@ def _mounts(volumes: dict[str, JsonObject]) -> Iterator[Mount]:
 
 
 def _facts(keystone_conf: str) -> FederationConfig:
-    parser = configparser.ConfigParser(interpolation=None, strict=False, default_section="")
-    try:
-        parser.read_string(keystone_conf)
-    except configparser.Error:
-        raise _NotRecoverable from None
-    if not parser.sections():
+    sections = read_ini(keystone_conf)
+    if not sections:
         raise _NotRecoverable
+
     # The other sections that can have this option come from extraConfig, which is still applied.
-    protocols = (name for name in parser.sections() if name not in ("DEFAULT", "federation"))
-    return FederationConfig({name: key for name in protocols if (key := parser[name].get("remote_id_attribute"))})
+    protocols = (name for name in sections if name not in ("DEFAULT", "federation"))
+    return FederationConfig({name: key for name in protocols if (key := sections[name].get("remote_id_attribute"))})

@@ -82,25 +82,24 @@ class Caller:
         if path not in _PAGINATED:
             # These lists ignore `marker`. They are complete unless `list_limit` is set, which `limit` overrides.
             page = await self.call("GET", path, params=params)
-            if not page.get("truncated") and not _next_link(page):
+            if not page.get("truncated") and next_query(page) is None:
                 return _items(page, collection)
 
         params.append(("limit", str(_PAGE_SIZE)))
         found: list[JsonObject] = []
-        followed: set[str] = set()
+        followed: list[dict[str, str]] = []
         for _ in range(PAGE_LIMIT):
             page = await self.call("GET", path, params=params)
             found += _items(page, collection)
 
-            link = _next_link(page)
-            if not link and not page.get("truncated"):
+            following = next_query(page)
+            if following is None and not page.get("truncated"):
                 return found
-            if not link or link in followed:
+            if following is None or following in followed:
                 break
 
-            followed.add(link)
-            # Only the query is used: the link names Keystone's public host, which must not receive our token.
-            params = parse_qsl(urlsplit(link).query, keep_blank_values=True)
+            followed.append(following)
+            params = list(following.items())
 
         raise IncompleteList(
             f"GET {path}", "Keystone truncates this list; unset list_limit or raise max_db_limit in keystone.conf"
@@ -235,8 +234,13 @@ def _items(page: JsonObject, collection: str) -> list[JsonObject]:
     return [item for item in page.get(collection) or [] if isinstance(item, dict)]
 
 
-def _next_link(page: JsonObject) -> str:
-    return str((page.get("links") or {}).get("next") or "")
+def next_query(page: JsonObject) -> dict[str, str] | None:
+    """Return the query of a list's next page, or None on the last one.
+
+    The rest of the link is dropped: it names Keystone's public host, which must not receive the token.
+    """
+    link = (page.get("links") or {}).get("next")
+    return dict(parse_qsl(urlsplit(str(link)).query, keep_blank_values=True)) if link else None
 
 
 def _owner_ids(token: JsonObject) -> tuple[str, ...]:

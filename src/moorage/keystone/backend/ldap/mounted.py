@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.render_inputs import Data
 from moorage.keystone.types.backend import Ldap
+from moorage.render.ini import read_ini
 
 from .variant import OPTIONS, OWNED, BindCredentials, ca_key, conf_key
 
@@ -31,8 +32,7 @@ def mounted_config(domain: str, mounted: Data, desired: Data) -> MountedConfig |
     ca = mounted.get(ca_key(domain))
     try:
         lines = [line for line in mounted[key].splitlines(keepends=True) if not line.startswith(b"#")]
-        pairs = (line.decode().partition("=") for line in lines)
-        options = {name.strip(): _decode(value.strip()) for name, separator, value in pairs if separator}
+        options = read_ini(b"".join(lines).decode())["ldap"]
         ldap = _spec(options, has_ca=ca is not None)
         credentials = BindCredentials(options["user"], options["password"])
     except (KeyError, ValueError):
@@ -40,13 +40,6 @@ def mounted_config(domain: str, mounted: Data, desired: Data) -> MountedConfig |
     lines += [line for line in desired[key].splitlines(keepends=True) if line.startswith(b"#")]
     extra = {name: value for name, value in options.items() if name not in OWNED}
     return MountedConfig({**mounted, key: b"".join(lines)}, ldap, extra, credentials, ca)
-
-
-def _decode(value: str) -> str:
-    """Invert `render.ini.encode`."""
-    if value.startswith('"') and value.endswith('"'):
-        value = value[1:-1]
-    return value.replace(r"\$", "$")
 
 
 def _spec(options: dict[str, str], *, has_ca: bool) -> Ldap:

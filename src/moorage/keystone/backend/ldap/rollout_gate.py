@@ -7,12 +7,11 @@ and the rejection is recorded in the backend's status.
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final
 from urllib.parse import urlsplit
 
+from moorage.core.cluster_domain import is_cluster_local
 from moorage.core.digest import content_hash
 from moorage.core.edits import Edit
 from moorage.core.meta import Key
@@ -37,11 +36,8 @@ from moorage.runtime.context import ReconcileContext
 
 from .mounted import MountedConfig, mounted_config
 from .probe import PENDING, PROBE_AT, Probes
-from .target import Target, adds_any, target_of
+from .target import Target, adds_any, split_urls, target_of
 from .variant import ca_key, conf_key, credentials
-
-_CLUSTER_LOCAL: Final = re.compile(r"://([\w-]+|[\w.-]+\.(svc|cluster\.local)\.?)(?![\w.-])", re.IGNORECASE)
-"""A URL whose host has no dot, or is in the cluster's domain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +85,7 @@ def candidate_of(
     bind = credentials(ldap, inputs)
     if isinstance(bind, Fault):
         return ProbeResult("Unknown", "ProbeNotPossible", bind.message)
-    if ctx.cluster and _CLUSTER_LOCAL.search(ldap.url):
+    if ctx.cluster and any(is_cluster_local(url, localhost=True) for url in split_urls(ldap.url)):
         # From here, the name could resolve to an unrelated Service, which must not receive the bind password.
         why = f"spec.ldap.url names a Service on target cluster {ctx.cluster}, which the operator cannot reach"
         return ProbeResult("Unknown", "ProbeNotPossible", why)
