@@ -34,6 +34,8 @@ from tests.waiting import until
 from moorage.core import cluster_domain
 from moorage.core.meta import Key, key_of
 from moorage.keystone.backend import CONTROLLER as BACKEND_CONTROLLER
+from moorage.keystone.backend.ldap.probe import Probes
+from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -222,6 +224,28 @@ async def test_a_directory_inside_the_target_is_not_probed_from_outside(env, mon
     inside["spec"]["ldap"]["url"] = url
     await env.home.create(BACKEND.resource, inside)
     await env.reaches(BACKEND, LDAP, "DirectoryReachable", "Unknown/ProbeNotPossible", "target cluster edge")
+
+
+async def test_mounted_directory_inside_the_target_is_not_probed_for_comparison(env, monkeypatch):
+    probed = set()
+
+    async def refuse(_probes, _key, target, *_):
+        probed.update(target.urls)
+        refusal = ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
+        return refusal, refusal
+
+    monkeypatch.setattr(Probes, "check", refuse)
+    await register(env.home, kubeconfig=env.target.kubeconfig)
+    inside = backend(LDAP.name, "corp")
+    inside["spec"]["ldap"]["url"] = "ldap://localhost:1"
+    await env.home.create(BACKEND.resource, inside)
+    await env.reaches(BACKEND, LDAP, "Ready", "True/AllReady")
+
+    await env.home.patch(BACKEND.resource, LDAP, {"spec": {"ldap": {"url": "ldap://127.0.0.1:1"}}})
+    await env.reaches(BACKEND, LDAP, "DirectoryReachable", "False/BindFailed")
+
+    assert probed == {"ldap://127.0.0.1:1"}
+    await env.reaches(BACKEND, LDAP, "ConfigProjected", "False/ChangeHeldBack")
 
 
 async def serve_as_pod(target, stub):

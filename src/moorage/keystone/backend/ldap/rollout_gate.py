@@ -30,6 +30,7 @@ from moorage.keystone.types.backend import (
     KIND,
     DirectoryRejection,
     KeystoneIdentityBackend,
+    Ldap,
 )
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
@@ -85,8 +86,7 @@ def candidate_of(
     bind = credentials(ldap, inputs)
     if isinstance(bind, Fault):
         return ProbeResult("Unknown", "ProbeNotPossible", bind.message)
-    if ctx.cluster and any(is_cluster_local(url, localhost=True) for url in split_urls(ldap.url)):
-        # From here, the name could resolve to an unrelated Service, which must not receive the bind password.
+    if _is_inside_target(ctx, ldap):
         why = f"spec.ldap.url names a Service on target cluster {ctx.cluster}, which the operator cannot reach"
         return ProbeResult("Unknown", "ProbeNotPossible", why)
     ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
@@ -100,6 +100,11 @@ def candidate_of(
 
     mounted = _mounted_files(ctx, backend)
     return Candidate(backend, target, revision, _replaced_config(backend, inputs, desired, mounted), not mounted)
+
+
+def _is_inside_target(ctx: ReconcileContext, ldap: Ldap) -> bool:
+    """From here, the name could resolve to an unrelated Service, which must not receive the bind password."""
+    return bool(ctx.cluster) and any(is_cluster_local(url, localhost=True) for url in split_urls(ldap.url))
 
 
 async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
@@ -171,6 +176,8 @@ async def _compare(
         return None
     if target.groups is None and _only_lacks_members(rejection):
         return None  # adding a group tree that is still empty takes nothing away
+    if _is_inside_target(ctx, mounted.ldap):
+        return Hold(candidate.revision, rejection)
 
     result, _ = await _probe(ctx, caches_of(ctx).mounted_probes, candidate, await _resolved(ctx, target))
     if result == PENDING:
