@@ -25,7 +25,7 @@ EXAMPLES = Path(__file__).parents[1] / "examples"
 def _distinguish_provider(spec: dict[str, Any], name: str) -> None:
     spec["domain"]["name"] = name
     spec["oidc"]["issuer"] = issuer = f"https://{name}.example.com"
-    spec["mappings"][0]["remote"][2]["anyOneOf"] = [issuer]
+    spec["mappings"][0]["remote"][-1]["anyOneOf"] = [issuer]
     del spec["oidc"]["oauth2Introspection"], spec["oidc"]["endpoints"]
 
 

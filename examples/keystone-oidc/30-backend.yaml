@@ -31,14 +31,17 @@ spec:
       enabled: true
   mappings:
     - remote:
-        # {0} and {1} count the entries that give a value: an entry with anyOneOf only tests.
+        # {0}, {1} and {2} count the entries that give a value: an entry with anyOneOf only tests.
         - type: HTTP_OIDC_PREFERRED_USERNAME
         - type: HTTP_OIDC_GROUPS
+        - type: HTTP_OIDC_SUB
         - type: HTTP_OIDC_ISS
           anyOneOf:
             - https://127.0.0.11:8443/realms/acme
       local:
         - user:
+            # Unlike a name, the subject is never changed or given to someone else.
+            id: "{2}"
             name: "{0}"
         - groups: "{1}"
           domain:

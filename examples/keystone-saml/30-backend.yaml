@@ -17,17 +17,21 @@ spec:
       secretRef:
         name: corp-metadata
     forwardAttributes:
+      - subject
       - username
       - groups
   mappings:
     - remote:
         - type: HTTP_MELLON_USERNAME
         - type: HTTP_MELLON_GROUPS
+        - type: HTTP_MELLON_SUBJECT
         - type: HTTP_MELLON_IDP
           anyOneOf:
             - https://127.0.0.11:8443/realms/corp
       local:
         - user:
+            # Unlike a name, the subject is never changed or given to someone else.
+            id: "{2}"
             name: "{0}"
         - groups: "{1}"
           domain:

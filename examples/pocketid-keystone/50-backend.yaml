@@ -21,11 +21,14 @@ spec:
     - remote:
         - type: HTTP_OIDC_PREFERRED_USERNAME
         - type: HTTP_OIDC_GROUPS
+        - type: HTTP_OIDC_SUB
         - type: HTTP_OIDC_ISS
           anyOneOf:
             - https://id.example.org
       local:
         - user:
+            # Unlike a name, the subject is never changed or given to someone else.
+            id: "{2}"
             name: "{0}"
         - groups: "{1}"
           domain:

@@ -162,8 +162,8 @@ def test_a_native_claim_name_gets_its_spelling(predict, tmp_path):
 
 def test_another_audience_is_refused(predict):
     file = INPUTS / "issuer-over-64.yaml"
-    assert predict(file, "preferred_username=ann", "aud=x;keystone")["error"] is None
-    assert predict(file, "preferred_username=ann", "aud=x")["error"]["code"] == 401
+    assert predict(file, "sub=ann", "aud=x;keystone")["error"] is None
+    assert predict(file, "sub=ann", "aud=x")["error"]["code"] == 401
 
 
 def aliased(edited, aliases):
@@ -175,7 +175,8 @@ def aliased(edited, aliases):
 
 def test_an_alias_passes_a_uri_named_attribute(moorage, predict, edited):
     file = aliased(edited, {"username": UID})
-    assert "warning:" not in moorage("lint", file).stdout
+    findings = json.loads(moorage("lint", file, "-o", "json").stdout)["findings"]
+    assert [item["path"] for item in findings] == ["spec.mappings[0].local[0].user.id"]  # a uid can be reused
     result = predict(file, f"{UID}=ann", "urn:oid:2.5.4.3=Ann")
     assert result["user"]["name"] == "ann"
     assert "attributeAliases" in result["notes"][0]

@@ -165,7 +165,7 @@ def oidc_client(id: str, redirect_uris: Sequence[str] = (), *, audience: str = "
 def saml_client(
     entity_id: str, acs: str, logout: str = "", *, certificate: str = "", algorithm: str = ""
 ) -> dict[str, Any]:
-    """A SAML client with POST binding, and attributes for the user name and groups.
+    """A SAML client with POST binding, and attributes for the user's ID, name and groups.
 
     Assertions are encrypted if `certificate` is given. `algorithm` is the key transport: "" for Keycloak's default, or
     "rsa-oaep-mgf1p", which mod_auth_mellon can read. The latter also selects SHA-1, because the module cannot read
@@ -205,6 +205,12 @@ def saml_client(
                 "protocol": "saml",
                 "protocolMapper": "saml-user-property-mapper",
                 "config": {"user.attribute": "username", "attribute.name": "username", **basic},
+            },
+            {
+                "name": "subject",
+                "protocol": "saml",
+                "protocolMapper": "saml-user-property-mapper",
+                "config": {"user.attribute": "id", "attribute.name": "subject", **basic},
             },
         ],
     }

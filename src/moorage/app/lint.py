@@ -31,6 +31,7 @@ def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> L
     result = _admit(given, stored)
     late = [finding for finding in _release_warnings(result, given) if finding not in result.findings]
     late += (*_kind_warnings(given), *_cinder_warnings(result, given), *_secret_warnings(result, given))
+    late += _user_id_warnings(result, given)
     return result._replace(findings=(*result.findings, *late))
 
 
@@ -129,6 +130,22 @@ def _release_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator
         spec = ADMISSION.kind.parse({**backend.object, "status": {}}).spec
         keystone = keystones.get(backend.key._replace(name=spec.keystone_ref.name))
         for text in () if spec.keystone_ref.is_external else release_warnings(spec, keystone):
+            if item := places.get((backend.kind, backend.key)):
+                yield _finding(item, "warning", path_of(text), "Warning", text)
+
+
+def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
+    """Admission does not repeat these at every apply, because a backend that has users should keep its rules."""
+    admitted = (Manifest("", 0, obj) for obj in result.admitted if obj["kind"] == "KeystoneIdentityBackend")
+    backends = [item for item in admitted if item.object["spec"].get("mappings")]
+    if not backends:
+        return
+    from moorage.keystone.backend.federation.reusable_names import find_warnings
+    from moorage.keystone.types.backend import KIND
+
+    places = {(item.kind, item.key): item for item in given}
+    for backend in backends:
+        for text in find_warnings(KIND.parse({**backend.object, "status": {}}).spec):
             if item := places.get((backend.kind, backend.key)):
                 yield _finding(item, "warning", path_of(text), "Warning", text)
 

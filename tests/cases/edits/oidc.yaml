@@ -9,8 +9,8 @@ base:
     oidc: {issuer: "https://idp.example.org", clientID: keystone, clientSecretRef: {name: client}}
     groups: [{name: eng}]
     mappings:
-      - &by-name
-        remote: [&name {type: HTTP_OIDC_PREFERRED_USERNAME}]
+      - &by-employee
+        remote: [&employee {type: HTTP_OIDC_EMPLOYEE_ID}]
         local: [{user: {name: "{0}"}, group: &eng {name: eng, domain: {name: corp}}}]
 parent:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
@@ -31,27 +31,27 @@ cases:
     held: [spec.mappings]
   id-added:
     old: {}
-    new: {mappings: [&with-id {remote: [*name, *sub], local: [{user: {id: "{1}", name: "{0}"}, group: *eng}]}]}
+    new: {mappings: [&with-id {remote: [*employee, *sub], local: [{user: {id: "{1}", name: "{0}"}, group: *eng}]}]}
     held: [spec.mappings]
   name-changed-beside-id:
     old: {mappings: [*with-id]}
     new: {mappings: [{remote: [*sub, {type: HTTP_OIDC_EMAIL}], local: [{user: {id: "{0}", name: "{1}"}, group: *eng}]}]}
   template:
     old: {}
-    new: {mappings: [{remote: [*name], local: [{user: {name: "corp-{0}"}, group: *eng}]}]}
+    new: {mappings: [{remote: [*employee], local: [{user: {name: "corp-{0}"}, group: *eng}]}]}
     held: [spec.mappings]
   placeholder-shifted:
     old: {}
-    new: {mappings: [{remote: [*sub, *name], local: [{user: {name: "{0}"}, group: *eng}]}]}
+    new: {mappings: [{remote: [*sub, *employee], local: [{user: {name: "{0}"}, group: *eng}]}]}
     held: [spec.mappings]
   condition-added:
     old: {}
-    new: {mappings: [{remote: [{type: HTTP_OIDC_GROUPS, anyOneOf: [eng]}, *name], local: [{user: {name: "{0}"}, group: *eng}]}]}
-  rule-appended: {old: {}, new: {mappings: [*by-name, *by-sub]}}
-  rule-prepended: {old: {}, new: {mappings: [*by-sub, *by-name]}, held: [spec.mappings]}
-  second-rule-changed: {old: {mappings: [*by-name, *by-name]}, new: {mappings: [*by-name, *by-sub]}, held: [spec.mappings]}
-  rule-removed: {old: {mappings: [*by-sub, *by-name]}, warnings: [spec.mappings]}
-  client-with-names: {old: {}, new: {oidc: {clientID: other}}}
+    new: {mappings: [{remote: [{type: HTTP_OIDC_GROUPS, anyOneOf: [eng]}, *employee], local: [{user: {name: "{0}"}, group: *eng}]}]}
+  rule-appended: {old: {}, new: {mappings: [*by-employee, *by-sub]}}
+  rule-prepended: {old: {}, new: {mappings: [*by-sub, *by-employee]}, held: [spec.mappings]}
+  second-rule-changed: {old: {mappings: [*by-employee, *by-employee]}, new: {mappings: [*by-employee, *by-sub]}, held: [spec.mappings]}
+  rule-removed: {old: {mappings: [*by-sub, *by-employee]}, warnings: [spec.mappings]}
+  client-without-subjects: {old: {}, new: {oidc: {clientID: other}}}
   client-with-subjects:
     old: {mappings: [*by-sub]}
     new: {mappings: [*by-sub], oidc: {clientID: other}}

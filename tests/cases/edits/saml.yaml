@@ -9,13 +9,13 @@ base:
     saml:
       idpEntityID: https://idp.example.org
       idpMetadata: {secretRef: {name: metadata}}
-      attributeAliases: {username: "urn:oid:0.9.2342.19200300.100.1.1"}
+      attributeAliases: {username: "urn:oid:2.16.840.1.113730.3.1.3"}
     groups: [{name: eng}]
     mappings:
       - remote: [{type: HTTP_MELLON_USERNAME}]
         local: [{user: {name: "{0}"}, group: {name: eng, domain: {name: corp}}}]
 cases:
-  alias-repointed: {old: {}, new: {saml: {attributeAliases: {username: "urn:oid:2.5.4.3"}}}, held: [spec.mappings]}
+  alias-repointed: {old: {}, new: {saml: {attributeAliases: {username: "urn:oid:1.3.6.1.1.16.4"}}}, held: [spec.mappings]}
   alias-added: {old: {}, new: {saml: {attributeAliases: {mail: "urn:oid:2.5.4.3"}}}}
   protocol-renamed: {old: {}, new: {saml: {protocolID: saml2}}, held: [spec.saml.protocolID]}
   entity-id: {old: {}, new: {saml: {idpEntityID: "urn:other"}}, warnings: [spec.saml.idpEntityID]}

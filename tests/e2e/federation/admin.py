@@ -14,9 +14,11 @@ from moorage.core.meta import JsonObject
 FEDERATION = "/OS-FEDERATION/identity_providers"
 HEADERS = {
     "Oidc-Iss": "",
+    "Oidc-Sub": "mallory",
     "Oidc-Preferred-Username": "mallory",
     "Oidc-Groups": "eng;ops",
     "Mellon-Idp": "",
+    "Mellon-Subject": "mallory",
     "Mellon-Username": "mallory",
     "Mellon-Groups": "eng;ops",
 }

@@ -39,10 +39,10 @@ async def attach(api: Cloud, keycloak_env: KeycloakFederation) -> None:
         assert len(provider.issuer(REALMS[name])) > 64
     oidc, ordinary = await _oidc(keycloak_env, OIDC, REALMS[OIDC]), await _oidc(keycloak_env, ACME, ACME)
     saml = manifests.saml(SAML, provider.issuer(REALMS[SAML]), await provider.descriptor(REALMS[SAML]))
-    saml[-1]["spec"]["saml"] |= {"forwardAttributes": ["groups"], "attributeAliases": {"username": UID}}
+    saml[-1]["spec"]["saml"] |= {"forwardAttributes": ["subject", "groups"], "attributeAliases": {"username": UID}}
     for documents in (oidc, saml):
         (rule,) = documents[-1]["spec"]["mappings"]
-        del rule["remote"][2]  # the example's own issuer check
+        del rule["remote"][-1]  # the example's own issuer check
         rule["remote"][1] |= {"regex": True, "blacklist": ["^.*name.*$"]}
     project = {"name": "sandbox", "domain": {"name": SAML}, "roles": [{"name": "reader"}]}
     oidc[-1]["spec"]["mappings"][0]["local"].append({"projects": [project]})

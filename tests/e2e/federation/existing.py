@@ -31,9 +31,11 @@ from moorage.kube.resources import SECRETS
 DIRECTORY = Path("/etc/keystone/moorage-federation")
 PAIR = Path(__file__).parents[2] / "keystone" / "service" / "pair"
 NATIVE = {
+    "HTTP_OIDC_SUB": "OIDC-sub",
     "HTTP_OIDC_PREFERRED_USERNAME": "OIDC-preferred_username",
     "HTTP_OIDC_GROUPS": "OIDC-groups",
     "HTTP_OIDC_ISS": "OIDC-iss",
+    "HTTP_MELLON_SUBJECT": "MELLON_subject",
     "HTTP_MELLON_USERNAME": "MELLON_username",
     "HTTP_MELLON_GROUPS": "MELLON_groups",
     "HTTP_MELLON_IDP": "MELLON_IDP",

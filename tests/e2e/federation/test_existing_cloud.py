@@ -34,9 +34,10 @@ def forged(env, name):
     """Yield a complete set of claim headers in each spelling."""
     if name == CORP:
         claims = {"MELLON-IDP": env.remote_id(name), "MELLON-username": "mallory", "MELLON-groups": "eng"}
+        claims |= {"MELLON-subject": "mallory"}
     else:
         claims = {"OIDC-iss": env.remote_id(name), "OIDC-aud": "keystone", "OIDC-groups": "eng"}
-        claims |= {"OIDC-preferred-username": "mallory"}
+        claims |= {"OIDC-preferred-username": "mallory", "OIDC-sub": "mallory"}
     for prefix, case in product(("", "HTTP-", "HTTP_"), (str, str.upper)):
         for separator in "-_":
             yield {prefix + case(claim).replace("-", separator): value for claim, value in claims.items()}

@@ -10,7 +10,7 @@ from tests.e2e.federation import manifests
 from tests.e2e.federation.existing import attach
 from tests.e2e.federation.federated_keystone import ACME, BETA, CORP, DASHBOARD, FederatedKeystone, realms
 from tests.e2e.federation.standalone import GATEWAY
-from tests.fakes.idp import fake_idp
+from tests.fakes.idp import User, fake_idp
 from tests.real.certificates import Authority
 from tests.real.existing_cloud import existing_cloud
 from tests.real.gateway import gateway
@@ -60,3 +60,15 @@ async def test_header_does_not_fill_a_missing_claim(env):
 
 async def test_name_outside_latin1_is_kept(env):
     assert (await bearer_login(env, ANN | {"sub": "2", "preferred_username": "李"})).user == "李"
+
+
+@pytest.mark.parametrize("name", [ACME, CORP])
+async def test_account_follows_the_subject(env, monkeypatch, name):
+    async def user_id(user, subject):
+        monkeypatch.setattr(env.idp.realm(name), "users", (User(user, ("eng",), subject),))
+        return (await env.token_details(await env.token_of(name, user)))["user"]["id"]
+
+    first = await user_id("kim", "first")
+
+    assert await user_id("kim", "second") != first
+    assert await user_id("renamed", "first") == first

@@ -25,6 +25,7 @@ CLAIMS = {
     "OIDC-SUB": FORGED,
     "MELLON-IDP": "entity",
     "MELLON-NAME-ID": FORGED,
+    "MELLON-SUBJECT": FORGED,
     "MELLON-USERNAME": FORGED,
     "MELLON-GROUPS": "eng;ops",
 }

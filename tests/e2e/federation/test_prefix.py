@@ -62,6 +62,7 @@ async def test_version_links_have_the_prefix(env, ingress, path):
 @pytest.mark.parametrize(("name", "module", "remote"), [(ACME, "OIDC", "ISS"), (CORP, "MELLON", "IDP")])
 async def test_forged_headers_are_refused(ingress, name, module, remote):
     claims = {remote: ingress.remote_id(name), "PREFERRED-USERNAME": "mallory", "USERNAME": "mallory", "GROUPS": "eng"}
+    claims |= {"SUB": "mallory", "SUBJECT": "mallory"}
     for separator in "-_":
         headers = {f"{module}-{claim}".replace("-", separator): value for claim, value in claims.items()}
         for path in (protected(name), protected(name, "websso"), "/v3/auth/OS-FEDERATION/websso/openid"):

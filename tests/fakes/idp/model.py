@@ -22,6 +22,7 @@ class User:
 
     name: str
     groups: tuple[str, ...] = ()
+    subject: str = ""
 
     @property
     def password(self) -> str:
@@ -34,7 +35,7 @@ class User:
     @property
     def claims(self) -> dict[str, Any]:
         return {
-            "sub": f"id-of-{self.name}",
+            "sub": self.subject or f"id-of-{self.name}",
             "preferred_username": self.name,
             "email": self.email,
             "groups": list(self.groups),

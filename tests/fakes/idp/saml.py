@@ -94,6 +94,7 @@ def assertion(realm: Realm, entity: str, provider: ServiceProvider, user: User, 
         "<a:AuthnContextClassRef>urn:oasis:names:tc:SAML:2.0:ac:classes:Password</a:AuthnContextClassRef>"
         "</a:AuthnContext></a:AuthnStatement><a:AttributeStatement>"
         f'<a:Attribute Name="username"><a:AttributeValue>{name}</a:AttributeValue></a:Attribute>'
+        f'<a:Attribute Name="subject"><a:AttributeValue>{escape(user.claims["sub"])}</a:AttributeValue></a:Attribute>'
         f'<a:Attribute Name="groups">{groups}</a:Attribute></a:AttributeStatement></a:Assertion>'
     )
 

@@ -27,6 +27,13 @@ def local_user(domain, **fields):
     ("given", "expected"),
     [
         (rule("OIDC-sub"), None),
+        (rule("OIDC-preferred_username"), "rule-identifies-by-name"),
+        (rule("OIDC-sub", "OIDC-email", user={"id": "{1}", "name": "{0}"}), "rule-identifies-by-name"),
+        (rule("OIDC-sub", "OIDC-email", user={"id": "{0}", "name": "{1}"}), None),
+        (rule("MELLON_uid"), "rule-identifies-by-name"),
+        (rule("MELLON_objectGUID"), None),
+        (rule("eppn"), "rule-identifies-by-name"),
+        (rule("OIDC-email", **local_user({"name": "corp"})), None),
         (rule("REMOTE_USER"), None),
         (rule("OIDC-sub", groups="{0}"), "rule-incomplete"),
         (rule("OIDC-sub", groups="{0}", domain=DEFAULT), "rule-claim-unrestricted"),

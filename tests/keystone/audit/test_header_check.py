@@ -15,7 +15,7 @@ RULE = "mapping acme, rules[0]"
 
 @pytest.fixture
 def before(fake):
-    fake.add_provider("acme", rule("HTTP_OIDC_PREFERRED_USERNAME"), attribute="HTTP_OIDC_ISS")
+    fake.add_provider("acme", rule("HTTP_OIDC_EMPLOYEE_ID"), attribute="HTTP_OIDC_ISS")
     return dict(fake.objects)
 
 
@@ -38,7 +38,7 @@ def interrupt(fake, folder, number, at):
     ("passes", "expected"),
     [
         (lambda name: True, "rule-accepts-forged-headers"),
-        (lambda name: name in ("OIDC_ISS", "OIDC-PREFERRED_USERNAME"), "rule-accepts-forged-headers"),
+        (lambda name: name in ("OIDC_ISS", "OIDC-EMPLOYEE_ID"), "rule-accepts-forged-headers"),
         (lambda name: name.islower(), "rule-accepts-forged-headers"),
         (lambda name: "ISS" not in name.upper(), "rule-trusts-headers"),
         (lambda name: False, "rule-trusts-headers"),

@@ -100,8 +100,10 @@ def _parent_fields(parent: Parent, name: str) -> dict[str, str]:
             "federation_hint": (
                 "The Keystone needs spec.bootstrap.publicEndpoint and spec.federation: see `moorage init keystone`."
             ),
+            "oidc_subject": "HTTP_OIDC_SUB",
             "oidc_user": "HTTP_OIDC_PREFERRED_USERNAME",
             "oidc_issuer": "HTTP_OIDC_ISS",
+            "saml_subject": "HTTP_MELLON_SUBJECT",
             "saml_user": "HTTP_MELLON_USERNAME",
             "saml_issuer": "HTTP_MELLON_IDP",
             "saml_key_pair": "",
@@ -109,8 +111,10 @@ def _parent_fields(parent: Parent, name: str) -> dict[str, str]:
     return {
         "parent": f"kind: ExternalKeystone\n    name: {scalar(parent.name)}",
         "federation_hint": "The cloud's Apache needs the files that `moorage export` writes.",
+        "oidc_subject": "OIDC-sub",
         "oidc_user": "OIDC-preferred_username",
         "oidc_issuer": "OIDC-iss",
+        "saml_subject": "MELLON_subject",
         "saml_user": "MELLON_username",
         "saml_issuer": "MELLON_IDP",
         "saml_key_pair": _SAML_KEY_PAIR.format(name=name),

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from moorage.keystone.backend.federation import reusable_names
+
 SEVERITIES: Final = ("dangerous", "broken", "verify", "stale")
 """Most severe first. `verify` marks a danger that depends on something that the API does not show."""
 
@@ -72,6 +74,7 @@ KINDS: Final[Mapping[str, Kind]] = {
     "rule-claim-unrestricted": Kind(
         "verify", "List the allowed values in whitelist, unless only the cloud's administrators control the claim"
     ),
+    "rule-identifies-by-name": Kind("verify", f"In the rule, {reusable_names.FIX}"),
     "unused-rule-faulty": Kind(
         "verify", "Delete the mapping, or correct it before a provider or [oauth2] in keystone.conf uses it"
     ),

@@ -31,7 +31,7 @@ def id_sources(spec: Spec) -> tuple[str, ...]:
     """Describe the optional sources of IDs: a directory's group attribute, or each mapping rule's user, in order."""
     if spec.ldap is not None:
         return (_attribute(spec.ldap.groups),) if spec.ldap.groups else ()
-    found = (id_source(rule, lambda key: _claim(key, spec.saml)) for rule in keystone_rules(spec.mappings))
+    found = (id_source(rule, lambda key: resolve_alias(key, spec.saml)) for rule in keystone_rules(spec.mappings))
     return tuple(filter(None, found))
 
 
@@ -40,9 +40,14 @@ def value_entries(rule: JsonObject) -> list[JsonObject]:
     return [item for item in rule.get("remote") or () if not item.keys() & {"any_one_of", "not_any_of"}]
 
 
+def mapped_user(rule: JsonObject) -> JsonObject:
+    """Keystone ignores every user but the first."""
+    return next((local["user"] for local in rule.get("local") or () if local.get("user")), {})
+
+
 def id_source(rule: JsonObject, claim_name: Callable[[str], str] = str) -> str:
     """Return "" if the rule yields no user, as with a placeholder that is out of range."""
-    user: JsonObject = next((local["user"] for local in rule.get("local") or () if local.get("user")), {})
+    user = mapped_user(rule)
     template = user.get("id") or user.get("name") or ""
     claims = [claim_name(item["type"]) for item in value_entries(rule)]
     if user.get("type") == "local":
@@ -56,7 +61,7 @@ def id_source(rule: JsonObject, claim_name: Callable[[str], str] = str) -> str:
         return ""
 
 
-def _claim(key: str, saml: Saml | None) -> str:
+def resolve_alias(key: str, saml: Saml | None) -> str:
     """Resolve a SAML alias, which can point the same key at another attribute."""
     for alias, attribute in ((saml.attribute_aliases if saml else None) or {}).items():
         if key == f"HTTP_MELLON_{alias.upper()}":

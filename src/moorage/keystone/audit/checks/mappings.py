@@ -12,6 +12,7 @@ from moorage.core.printable import printable
 from moorage.keystone.audit.findings import Finding
 from moorage.keystone.audit.rules import Rule, is_from_request, rules_of
 from moorage.keystone.audit.snapshot import Snapshot
+from moorage.keystone.backend.federation import reusable_names
 from moorage.keystone.backend.federation.mapping_validation import check_local, check_placeholders
 from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.regex_exponential import is_exponential
@@ -30,6 +31,7 @@ def check(snapshot: Snapshot) -> Iterator[Finding]:
 def _check_rule(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     yield from _headers(snapshot, rule)
     yield from _any_user(rule)
+    yield from _reusable_name(rule)
     yield from admin_rules.check(snapshot, rule)
     yield from _regexes(rule)
     yield from _placeholders(rule)
@@ -91,6 +93,11 @@ def _any_user(rule: Rule) -> Iterator[Finding]:
         ):
             why = "the provider can log in as any user of the Default domain, including admin and the service users"
             yield Finding("rule-names-any-user", rule.label, why)
+
+
+def _reusable_name(rule: Rule) -> Iterator[Finding]:
+    if why := reusable_names.risk({"remote": rule.remote, "local": rule.local}):
+        yield Finding("rule-identifies-by-name", rule.label, why)
 
 
 def _is_unrestricted(rule: Rule, text: str) -> bool:
