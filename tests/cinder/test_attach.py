@@ -1,6 +1,7 @@
 """Attaching, editing and rotating backends."""
 
 import base64
+import json
 
 import pytest
 from aiohttp import web
@@ -10,10 +11,12 @@ from tests.crashpoints import Fence
 from tests.keystone.service.harness import established
 
 from moorage.cinder.workload import health
+from moorage.cinder.workload.baseline import ANNOTATION, baseline_of
 from moorage.core.meta import ResourceType
+from moorage.core.pause import PAUSE
 from moorage.core.secret_data import secret_data
 from moorage.kube.resources import CRDS
-from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.schema.kind import Kind
 from moorage.schema.model import Resource
 
@@ -53,6 +56,35 @@ async def test_an_attached_backend_is_ready_and_then_causes_no_writes(harness):
     fence = Fence()
     await harness.drive(fence)
     assert fence.writes == 0
+
+
+async def attach_rbd(harness):
+    """Return the Deployment and the command of the new volume service."""
+    await harness.store_key()
+    await harness.attach("rbd-a", "rbd")
+    await harness.drive()
+
+    deployment = await harness.get(DEPLOYMENT, "cinder-volume-rbd-a")
+    return deployment, deployment["spec"]["template"]["spec"]["containers"][0]["command"]
+
+
+async def test_an_rbd_service_gets_the_size_guards_from_outside_its_image(harness):
+    deployment, command = await attach_rbd(harness)
+
+    scripts = await harness.get(CONFIG_MAP, baseline_of(deployment).scripts)
+    assert command[:3] == ["python3", "/opt/moorage/run_volume.py", "--config-file"]
+    assert {"run_volume.py", "size_guards.py"} <= scripts["data"].keys()
+
+
+async def test_an_rbd_service_starts_on_the_scripts_of_an_earlier_operator(harness):
+    await harness.client.patch(CINDER, harness.key("cinder"), {"metadata": {"annotations": {PAUSE: "true"}}})
+    baseline = baseline_of(await harness.get(DEPLOYMENT, "cinder-scheduler")).to_wire()
+    del baseline["sizeGuards"]
+    patch = {"metadata": {"annotations": {ANNOTATION: json.dumps(baseline)}}}
+    await harness.client.patch(DEPLOYMENT, harness.key("cinder-scheduler"), patch)
+
+    _, command = await attach_rbd(harness)
+    assert command[0] == "cinder-volume"
 
 
 async def test_editing_one_backend_writes_one_deployment(harness):

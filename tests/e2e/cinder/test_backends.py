@@ -1,6 +1,7 @@
 """Attach, use, break and detach backends of a real Cinder."""
 
 import asyncio
+import json
 import subprocess
 from contextlib import AsyncExitStack
 from types import SimpleNamespace
@@ -49,6 +50,10 @@ def create_volume(deployment, name, backend):
     return deployment.openstack.wait("volume", "show", name)
 
 
+def image_gib(ceph, image):
+    return json.loads(ceph.run("rbd", "info", "--format", "json", image))["size"] / 2**30
+
+
 def nfs(export, **more):
     return {"server": NFS_SERVER, "path": f"/{export}", **more}
 
@@ -68,9 +73,15 @@ async def test_an_rbd_backend_from_attach_to_detach(deployment, api):
     openstack("volume", "snapshot", "create", "--volume", "first", "snapshot")
     openstack.wait("volume", "snapshot", "show", "snapshot")
     openstack("volume", "create", "--source", "first", "clone")
-    openstack.wait("volume", "show", "clone")
+    clone = f"volumes/volume-{openstack.wait('volume', 'show', 'clone')['id']}"
     openstack("volume", "set", "--size", "2", "clone")
     assert openstack.wait("volume", "show", "clone")["size"] == 2
+    assert image_gib(ceph, clone) == 2
+
+    ceph.run("rbd", "resize", "--size", "4G", clone)  # as if the database was restored after an extension
+    openstack("volume", "set", "--size", "3", "clone")
+    assert openstack.wait("volume", "show", "clone")["size"] == 3
+    assert image_gib(ceph, clone) == 4
 
     before = [await api.rollouts(name) for name in ("cinder-volume-rbd.a", "cinder-backup", "cinder-scheduler")]
     secret = (await api.up("rbd.a"))["status"]["volumeService"]["projectionSecret"]

@@ -2,11 +2,11 @@
 
 import asyncio
 import json
-import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from tests.e2e.cinder.image_python import python
 from tests.real.certificates import Authority
 from tests.real.ports import free_port
 from tests.real.process import poll
@@ -14,7 +14,6 @@ from tests.real.rabbitmq import rabbitmq
 
 from moorage.app.machine import IMAGES
 from moorage.cinder import ceph as files
-from moorage.cinder import scripts
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.secret import SecretText
 from moorage.demo.servers.ceph import Ceph, ceph
@@ -75,15 +74,6 @@ class Pod:
         (self.folder / directory).mkdir(exist_ok=True)
         (self.folder / directory / "ceph.conf").write_text(files.config_file(pool))
         (self.folder / directory / keyring).write_text(files.keyring_file(name, SecretText(key)))
-
-
-def python(root, folder, *arguments):
-    """Run the image's Python with the scripts in /opt, `folder` in /mnt, and its `ceph` in /etc/ceph."""
-    sandbox = ["bwrap", "--ro-bind", root, "/", "--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp"]
-    sandbox += ["--ro-bind", folder, "/mnt", "--ro-bind-try", folder / "ceph", "/etc/ceph"]
-    sandbox += ["--ro-bind", Path(scripts.__file__).parent, "/opt", "--chdir", "/opt", "--die-with-parent"]
-    argv = [*sandbox, "/usr/bin/python3", *arguments]
-    return subprocess.run(argv, capture_output=True, text=True, timeout=90, check=False)
 
 
 @pytest.fixture(scope="module")

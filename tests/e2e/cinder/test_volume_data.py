@@ -67,6 +67,42 @@ async def test_data_survives_moves_between_all_kinds_of_backend(volumes, api):
     assert {name: await api.volume_pods(name) for name in pods} == pods
 
 
+def create_outdated(volumes, name):
+    """Create a volume that has 2 GiB on Ceph and 1 GiB in the database, as after a restore."""
+    volumes.create(name, "fast")
+    id = volumes.deployment.openstack.json("volume", "show", name)["id"]
+    volumes.deployment.ceph.run("rbd", "resize", "--size", "2G", f"fast/volume-{id}")
+
+
+def repair_size(volumes, name):
+    volumes.deployment.openstack("volume", "set", "--size", "2", name)
+    volumes.deployment.openstack.wait("volume", "show", name)
+
+
+async def test_an_outdated_size_stops_a_move_until_it_is_repaired(volumes, api):
+    await api.migrate_to(["NFS", "RBD"], BACKENDS)
+    create_outdated(volumes, "grown")
+    data = volumes.digest("grown")
+
+    assert (volumes.move("grown", "nfs-a"), volumes.digest("grown")) == ("fast", data)
+
+    repair_size(volumes, "grown")
+    assert (volumes.move("grown", "nfs-a"), volumes.digest("grown")) == ("nfs-a", data)
+
+
+async def test_an_outdated_size_stops_a_backup_until_it_is_repaired(volumes, api):
+    openstack = volumes.deployment.openstack
+    await api.until(CINDER, "cinder", holds("BackupReady"))
+    create_outdated(volumes, "larger")
+
+    openstack("volume", "backup", "create", "--name", "partial", "larger")
+    refused = openstack.wait("volume", "backup", "show", "partial", status="error", limit=40)
+    assert "extend it to 2 GiB" in refused["fail_reason"]
+
+    repair_size(volumes, "larger")
+    volumes.back_up("larger", "whole")
+
+
 async def test_each_kind_of_volume_is_restored_from_each_kind_of_target(volumes, api):
     deployment = volumes.deployment
     data = {backend: volumes.create(f"on-{backend}", backend) for backend in ("fast", "nfs-a")}

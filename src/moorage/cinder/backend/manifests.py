@@ -53,6 +53,8 @@ def volume_deployment(
 
     container = pods.rpc_container(instance, baseline, settings, "cinder-volume", files)
     container["env"].append(ceph.CONNECT_TIMEOUT)
+    if baseline.size_guards and backend.spec.type == "RBD":
+        container["command"][:1] = pods.script("run_volume.py")
     if cinder.spec.volume.migrates_to_rbd and backend.spec.type == "RBD":
         # The source of a move opens the path that the destination reports, so each backend needs its own.
         path = f"{ceph.CONFIG_DIR}/{ceph.backend_config_name(backend.metadata.name)}"

@@ -1,4 +1,4 @@
-"""Run cinder-backup so that a restore keeps the size of a volume's file, and a stopped service counts as down."""
+"""Run cinder-backup so that backups and restores keep a volume's size, and a stopped service counts as down."""
 
 from __future__ import annotations
 
@@ -29,6 +29,7 @@ if __name__ == "__main__":
     backup.objects.register_all()
     backup.CONF(sys.argv[1:], project="cinder")
     vars(import_module("cinder.backup.manager"))["open"] = open_without_truncating
+    import_module("size_guards").guard_backup_driver()
     sys.argv[0] = "cinder-backup"  # the name in its log
     try:
         backup.main()

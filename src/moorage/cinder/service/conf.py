@@ -31,6 +31,8 @@ _SCRIPTS: Final = (
     "register.py",
     "remove_service.py",
     "run_backup.py",
+    "run_volume.py",
+    "size_guards.py",
     "sudo",
 )
 

@@ -70,6 +70,7 @@ def render_shared(
         release=release,
         config=config.name,
         scripts=scripts.name,
+        size_guards=True,
         digests=credentials.digests,
         brokers=credentials.brokers,
         broker_ca=broker_ca.name if broker_ca else None,

@@ -31,6 +31,7 @@ class Baseline(Model):
         broker_ca: the Secret with the broker's CA bundle.
         broker_ca_key: its data key, if not `ca.crt`.
         queue_type: absent from the baselines of operators that knew only classic queues.
+        size_guards: whether `scripts` has run_volume.py. Services keep an older baseline during an operator upgrade.
     """
 
     image: Image
@@ -42,6 +43,7 @@ class Baseline(Model):
     broker_ca: str | None = None
     broker_ca_key: str | None = None
     queue_type: QueueType | None = None
+    size_guards: bool | None = None
     database_tls: DatabaseTLS | None = None
 
     @property

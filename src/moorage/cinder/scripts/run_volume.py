@@ -1,0 +1,17 @@
+"""Run cinder-volume so that it never shrinks an RBD image."""
+
+from __future__ import annotations
+
+import sys
+from importlib import import_module
+
+if __name__ == "__main__":
+    volume = import_module("cinder.cmd.volume")  # first, because it prepares the threading library
+
+    # The driver reads options and object types while it is imported.
+    volume.objects.register_all()
+    volume.CONF(sys.argv[1:], project="cinder")
+    import_module("size_guards").guard_volume_driver()
+
+    sys.argv[0] = "cinder-volume"  # the name in its log
+    volume.main()

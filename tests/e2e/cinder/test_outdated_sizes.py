@@ -1,0 +1,71 @@
+"""Each release's real drivers, on volumes that are larger than the database says, as after a restore."""
+
+import asyncio
+import json
+from pathlib import Path
+
+import pytest
+from tests.e2e.cinder.image_python import python
+from tests.real.environments import UV, run
+
+from moorage.app.machine import IMAGES
+from moorage.demo.servers.ceph import ceph
+from moorage.node.images.store import ImageStore, default_cache
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
+SCRIPT = Path(__file__).with_name("outdated_sizes.py")
+OLDER = {"28.0.0": "1cd127a4618327e1d23b21b98d623f9c4670326b929d7d84b07e906d19ffbe24"}
+"""The hash of each older release's wheel. It runs on the libraries of the image."""
+SHRINKING = ("extend to 2", "clone", "full copy", "from a snapshot")
+HARMLESS = {"extend to 3": [3, True], "extend to 4": [4, True], "revert": [3, True]}
+
+
+@pytest.fixture(scope="module")
+def ceph_conf(tmp_path_factory):
+    with ceph(tmp_path_factory.mktemp("ceph")) as cluster:
+        cluster.create_pool("volumes")
+        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {cluster.create_user('cinder', 'volumes')}\n"
+
+
+@pytest.fixture(scope="module", params=[*OLDER, "29.0.0"])
+def outcomes(request, ceph_conf, tmp_path_factory):
+    release = request.param
+    image = asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare("moorage/cinder"))
+    folder = tmp_path_factory.mktemp("cinder")
+    (folder / "ceph").mkdir()
+    (folder / "ceph" / "ceph.conf").write_text(ceph_conf)
+
+    if release in OLDER:
+        lock = folder / "lock.txt"
+        lock.write_text(f"cinder=={release} --hash=sha256:{OLDER[release]}\n")
+        run(UV, "pip", "install", "--target", folder / "release", "--no-deps", "--require-hashes", "-r", lock)
+
+    def of_mode(mode):
+        result = python(image.root, folder, "-c", SCRIPT.read_text(), mode)
+        assert result.returncode == 0, result.stderr
+
+        found = json.loads(result.stdout)
+        assert found.pop("release") == release
+        return found
+
+    return of_mode
+
+
+def test_guarded_rbd_driver_never_shrinks(outcomes):
+    assert outcomes("guarded") == HARMLESS | {name: [3, True] for name in SHRINKING}
+
+
+def test_unguarded_rbd_driver_still_shrinks(outcomes):
+    """The control. `grow_only` can go once this fails on every supported release."""
+    assert outcomes("unguarded") == HARMLESS | {name: [2, False] for name in SHRINKING}
+
+
+def test_nfs_driver_needs_no_guard(outcomes):
+    """Moves and backups connect the volume first."""
+    assert outcomes("nfs") == {
+        "connect": ["refused", 3, True],
+        "extend to 2": ["refused", 3, True],
+        "extend to 3": ["done", 3, True],
+        "extend to 4": ["done", 4, True],
+        "connect after the repair": ["done", 4, True],
+    }
