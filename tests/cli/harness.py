@@ -14,7 +14,7 @@ from pathlib import Path
 from tests.cli.conftest import EXAMPLE
 from tests.real.embedded import Embedded
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, owner_reference, ref_of
 from moorage.keystone import KINDS
 from moorage.kube import resources
 from moorage.kube.client import Client
@@ -86,3 +86,28 @@ def status_without_reader(*arguments, program="from moorage.cli import main; mai
     with os.fdopen(writer, "w") as pipe:
         command = [sys.executable, "-c", program, *map(str, arguments)]
         return subprocess.run(command, stdout=pipe, stderr=pipe, check=False, timeout=60).returncode
+
+
+def call(server, work):
+    async def session():
+        async with Client(load_kubeconfig(server.kubeconfig)) as client:
+            return await work(client)
+
+    return asyncio.run(session())
+
+
+def add_pod(server, owner, name, logs, *, phase="Running", labels=None):
+    for container, text in logs.items():
+        folder = server.kubeconfig.parent / "data/logs/openstack" / name / container
+        folder.mkdir(parents=True)
+        (folder / "0.log").write_text(text)
+    meta = {"name": name, "namespace": "openstack", "labels": labels or {}}
+    pod = {
+        "metadata": meta | {"ownerReferences": [owner_reference(ref_of(owner))]},
+        "spec": {"containers": [{"name": container, "image": "none"} for container in logs]},
+    }
+    state = {"running": {}} if phase == "Running" else {"terminated": {"exitCode": 0}}
+    statuses = [{"name": container, "state": state, "restartCount": 0} for container in logs]
+    status = {"status": {"phase": phase, "containerStatuses": statuses}}
+    call(server, lambda client: client.create(resources.PODS, pod))
+    call(server, lambda client: client.patch(resources.PODS, Key("openstack", name), status, subresource="status"))

@@ -12,10 +12,10 @@ import yaml
 from tests.cli.harness import condition
 from tests.keystone.folders import CASES, plain
 
-from moorage.app.redaction import redacted
 from moorage.cinder import SYSTEM
 from moorage.cinder.workload.names import BACKEND_LABEL
 from moorage.core.meta import key_of
+from moorage.core.redaction import redacted
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig

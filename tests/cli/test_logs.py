@@ -1,6 +1,5 @@
 """`moorage logs` against a served API. The test plays the node and writes the log files."""
 
-import asyncio
 import itertools
 import subprocess
 import sys
@@ -8,43 +7,17 @@ import uuid
 
 import pytest
 from tests.cli.conftest import EXAMPLE
-from tests.cli.harness import status_without_reader
+from tests.cli.harness import add_pod, call, status_without_reader
 
 from moorage.app.logs import LogReader
 from moorage.app.systems import KINDS
 from moorage.cinder.workload.names import BACKEND_LABEL
-from moorage.core.meta import Key, owner_reference, ref_of
+from moorage.core.meta import Key
 from moorage.kube import resources
 from moorage.kube.client import Client
-from moorage.kube.config import load_kubeconfig
 from moorage.runtime import manifests
 
 TYPES = {kind.kind: kind.resource for kind in KINDS} | {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS}
-
-
-def call(server, work):
-    async def session():
-        async with Client(load_kubeconfig(server.kubeconfig)) as client:
-            return await work(client)
-
-    return asyncio.run(session())
-
-
-def add_pod(server, owner, name, logs, *, phase="Running", labels=None):
-    for container, text in logs.items():
-        folder = server.kubeconfig.parent / "data/logs/openstack" / name / container
-        folder.mkdir(parents=True)
-        (folder / "0.log").write_text(text)
-    meta = {"name": name, "namespace": "openstack", "labels": labels or {}}
-    pod = {
-        "metadata": meta | {"ownerReferences": [owner_reference(ref_of(owner))]},
-        "spec": {"containers": [{"name": container, "image": "none"} for container in logs]},
-    }
-    state = {"running": {}} if phase == "Running" else {"terminated": {"exitCode": 0}}
-    statuses = [{"name": container, "state": state, "restartCount": 0} for container in logs]
-    status = {"status": {"phase": phase, "containerStatuses": statuses}}
-    call(server, lambda client: client.create(resources.PODS, pod))
-    call(server, lambda client: client.patch(resources.PODS, Key("openstack", name), status, subresource="status"))
 
 
 @pytest.fixture(scope="module")

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.app.redaction import redacted, without_secrets
 from moorage.app.systems import KINDS
+from moorage.core.redaction import redacted, without_credentials, without_secrets
 
 CANARY = "SECRET0123456789"
 
@@ -63,6 +63,11 @@ def test_value_after_a_secret_flag_is_hidden() -> None:
     ]
 
 
+def test_policy_rules_and_switches_stay_readable() -> None:
+    options = {"identity:validate_token": "role:admin", "send_service_user_token": "true"}
+    assert without_secrets(options) == options
+
+
 @given(st.text())
 def test_any_text_is_redacted_without_adding_lines(text: str) -> None:
     assert redacted(text).count("\n") <= text.count("\n")
@@ -96,4 +101,5 @@ def test_redaction_time_is_linear_in_line_length(text: str) -> None:
 def _seconds(text: str) -> float:
     begun = time.process_time()
     redacted(text)
+    without_credentials(text)
     return time.process_time() - begun

@@ -6,6 +6,7 @@ import json
 
 import pytest
 import structlog
+from tests.secret_table import CANARY, SECRETS
 
 from moorage.runtime import logs
 
@@ -29,3 +30,16 @@ def test_secret_fields_and_authorization_headers_are_redacted(
     assert "ZeroDivisionError" in output
     if machine:
         assert json.loads(output.splitlines()[0])["password"] == "***"
+
+
+@pytest.mark.parametrize("name", SECRETS)
+def test_secret_is_hidden_as_a_field_and_in_a_message(name: str) -> None:
+    event = {name: SECRETS[name], "error": f"cannot use {name} = {SECRETS[name]}"}
+    assert CANARY not in str(logs.redact(None, "info", event))
+
+
+@pytest.mark.parametrize(
+    "text", ["cannot read the Secret: not found", "lost the connection: timed out", "write rabbit://USER:PASSWORD@HOST"]
+)
+def test_message_keeps_its_cause(text: str) -> None:
+    assert logs.redact(None, "info", {"error": text}) == {"error": text}

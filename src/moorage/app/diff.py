@@ -11,14 +11,13 @@ from moorage.app.cluster import FIELD_MANAGER, SERVER_METADATA, desired_state, r
 from moorage.app.projected import digest, rendered
 from moorage.app.systems import admissions_of
 from moorage.core.meta import JsonObject, ResourceType, key_of
+from moorage.core.redaction import redacted_object
 from moorage.core.secret_data import as_stored
 from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.runtime.manifests import Manifest
 from moorage.runtime.offline import Finding, kinds_in, lint, path_of
 
-_INLINE_SECRET_KINDS = ("PocketIDInstance",)
-"""Kinds that accept inline secrets."""
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
@@ -96,29 +95,9 @@ def _shown(obj: JsonObject | None) -> Any:
         meta["annotations"] = notes
     shown = {**{name: value for name, value in obj.items() if name != "status"}, "metadata": meta}
     if obj["kind"] == "Secret":
-        shown = conceal(shown)
-    elif obj["kind"] in _INLINE_SECRET_KINDS:
-        shown["spec"] = _without_values(shown["spec"])
-    return shown
-
-
-def _without_values(node: Any) -> Any:
-    """Replace every `value` field with a digest, because it may be an inline password."""
-    if isinstance(node, list):
-        return [_without_values(item) for item in node]
-    if not isinstance(node, dict):
-        return node
-    return {
-        name: f"<digest {digest(item)}>" if name == "value" and isinstance(item, str) else _without_values(item)
-        for name, item in node.items()
-    }
-
-
-def conceal(secret: JsonObject) -> JsonObject:
-    """Replace a Secret's values with digests."""
-    data = as_stored(secret)["data"]
-    rest = {name: value for name, value in secret.items() if name not in ("data", "stringData")}
-    return {**rest, "data": {name: f"<digest {digest(str(value))}>" for name, value in data.items()}}
+        shown["data"] = as_stored(shown)["data"]
+        shown.pop("stringData", None)
+    return redacted_object(shown, digest)
 
 
 def unified(old: Any, new: Any, title: str) -> list[str]:

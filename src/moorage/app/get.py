@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from moorage.app.redaction import HIDDEN, REDACTED, without_secrets
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.redaction import REDACTED, redacted_object, without_credentials
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -50,7 +50,7 @@ def _last_seen(event: JsonObject) -> datetime:
 
 
 def _cell(value: object) -> str:
-    return "" if value is None else str(value)
+    return "" if value is None else without_credentials(str(value))
 
 
 def without_managed_fields(obj: JsonObject) -> JsonObject:
@@ -59,26 +59,13 @@ def without_managed_fields(obj: JsonObject) -> JsonObject:
 
 def with_secrets_hidden(obj: JsonObject) -> JsonObject:
     """Hide a Secret's values, and whatever looks like a secret in another object. Mark the result if it differs."""
-    hidden = _hidden(obj)
+    hidden = redacted_object(obj)
+    if isinstance(status := obj.get("status"), dict) and "conditions" in status:  # `moorage status` prints them too
+        hidden["status"]["conditions"] = status["conditions"]
+
     if hidden != obj:
         hidden["metadata"]["annotations"] = {**hidden["metadata"].get("annotations", {}), REDACTED: "true"}
     return hidden
-
-
-def _hidden(obj: JsonObject) -> JsonObject:
-    """Tools copy a Secret's current and earlier values into annotations, some of them compressed, so all are hidden."""
-    meta = dict(obj["metadata"])
-    if (obj["apiVersion"], obj["kind"]) == ("v1", "Secret"):
-        if "annotations" in meta:
-            meta["annotations"] = dict.fromkeys(meta["annotations"], HIDDEN)
-        data = {"data": dict.fromkeys(obj["data"], HIDDEN)} if obj.get("data") else {}
-        return {**obj, "metadata": meta, **data}
-    hidden: JsonObject = without_secrets(obj)
-    if "annotations" in meta:
-        meta["annotations"] = hidden["metadata"]["annotations"]
-    if isinstance(status := obj.get("status"), dict) and "conditions" in status:  # `moorage status` prints them too
-        hidden["status"]["conditions"] = status["conditions"]
-    return hidden | {"metadata": meta}
 
 
 def value_of(obj: JsonObject, key: str) -> bytes:

@@ -6,9 +6,9 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
-from moorage.app.redaction import REDACTED
 from moorage.app.systems import admissions_of
 from moorage.core.meta import JsonObject, Key
+from moorage.core.redaction import REDACTED
 from moorage.core.spelling import correction
 from moorage.core.unfilled import unfilled
 from moorage.runtime import gitops, manifests

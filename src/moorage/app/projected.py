@@ -10,19 +10,17 @@ from typing import TYPE_CHECKING
 from moorage.core.digest import concealed_digest
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
+from moorage.core.redaction import redacted_file
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
-_SECRETIVE = ("password", "connection")
-_SECRET_DIRECTIVES = ("OIDCCryptoPassphrase", "OIDCOAuthClientSecret")
-_SECRET_FILES = (".client", ".digest", "sp-key.pem", "keyring", ".secret", ".secret.conf", ".secret.pem")
 _KEY = secrets.token_bytes(32)
 """Random per run, so that a digest in a CI log cannot be attacked with a dictionary."""
 
 
 def digest(value: str) -> str:
-    return concealed_digest(value, _KEY)
+    return f"<digest {concealed_digest(value, _KEY)}>"
 
 
 def documents(given: Iterable[str]) -> dict[str, bytes]:
@@ -63,15 +61,4 @@ def _where(obj: JsonObject) -> Key:
 
 def concealed(text: str, name: str = "") -> str:
     """Replace secret values, or a whole secret file, with digests."""
-    if name.endswith(_SECRET_FILES):
-        return f"<digest {digest(text)}>\n"
-    lines = []
-    for line in text.splitlines():
-        key, equal, value = line.partition(" = ")
-        word, _, argument = line.strip().partition(" ")
-        if equal and key.rpartition("_")[2] in _SECRETIVE:
-            line = f"{key} = <digest {digest(value)}>"
-        elif word in _SECRET_DIRECTIVES:
-            line = f"{word} <digest {digest(argument)}>"
-        lines.append(line)
-    return "\n".join(lines) + "\n"
+    return redacted_file(name, text, digest)

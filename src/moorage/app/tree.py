@@ -11,6 +11,7 @@ from moorage.cinder.types.backend import KIND as CINDER_BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.workload.names import backend_label, bounded
 from moorage.core.meta import JsonObject, Key, key_of, owners_of
+from moorage.core.redaction import without_credentials
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, is_external, keystone_key
 from moorage.keystone.service.retention import keystones_named_by, retention_of
 from moorage.keystone.types.backend import KIND as IDENTITY_BACKEND
@@ -119,7 +120,7 @@ def _node(obj: JsonObject, children: Mapping[str, Sequence[JsonObject]], events:
             {
                 "type": event["type"],
                 "reason": event.get("reason", ""),
-                "message": event.get("message", ""),
+                "message": without_credentials(event.get("message", "")),
                 "count": event.get("count") or 1,
                 "last": event.get("lastTimestamp") or event["metadata"]["creationTimestamp"],
             }

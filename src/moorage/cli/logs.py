@@ -11,6 +11,7 @@ from moorage.app.selection import Selection
 from moorage.cli.output import print_note
 from moorage.cli.selection import resource_arguments
 from moorage.core.printable import printable
+from moorage.core.redaction import without_credentials
 from moorage.pipes import output_is_closed
 
 if TYPE_CHECKING:
@@ -22,7 +23,8 @@ if TYPE_CHECKING:
 @click.option("--container", "-c", help="Show only this container. Default: all.")
 @click.option("--tail", type=click.IntRange(min=0), metavar="N", help="Show only the last N lines of each container.")
 @click.option("--follow", "-f", is_flag=True, help="Keep printing new lines, including those of new pods.")
-def command(selection: Selection, container: str | None, tail: int | None, follow: bool) -> None:
+@click.option("--show-secrets", is_flag=True, help="Do not hide passwords and tokens.")
+def command(selection: Selection, container: str | None, tail: int | None, follow: bool, show_secrets: bool) -> None:
     """Print the logs of a resource's pods.
 
     KIND is Keystone, KeystoneIdentityBackend, Cinder, CinderBackend, PocketIDInstance, deployment, statefulset, job or
@@ -36,9 +38,12 @@ def command(selection: Selection, container: str | None, tail: int | None, follo
     if selection.kind:
         resource_named(selection.kind)
 
+    def show(line: str) -> None:
+        _print_line(line if show_secrets else without_credentials(line))
+
     async def work(client: Client, where: str) -> None:
         named = await selection.one(client, where, kinds=KINDS_WITH_LOGS if selection.manifests else None, search=True)
-        reader = LogReader(client, *named, container, tail, line=_print_line, note=print_note)
+        reader = LogReader(client, *named, container, tail, line=show, note=print_note)
         await (reader.follow() if follow else reader.read())
 
     with_client(selection.target, work)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from moorage.core.errors import TransportError
+from moorage.core.redaction import without_credentials
 
 
 class ConnectionFailed(TransportError):
@@ -24,7 +25,7 @@ class ApiError(TransportError):
         self.reason = reason
         self.message = message
         self.details: Mapping[str, Any] = details or {}
-        super().__init__(message or f"the API server returned {status} {reason}".rstrip())
+        super().__init__(without_credentials(message) or f"the API server returned {status} {reason}".rstrip())
 
     @property
     def causes(self) -> tuple[Mapping[str, Any], ...]:

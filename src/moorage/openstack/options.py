@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TypeAlias
 
+from moorage.core.redaction import holds_secret
 from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, forbidden
 
@@ -33,6 +34,13 @@ def check_option(
         yield f"{path}: the service {'cannot' if fault.certain else 'may not'} read this value; write {fault.expected}"
     elif why := unsafe_options.warning(key, value):
         yield f"{path}: {why}"
+
+
+def config_map_warnings(path: str, section: str, key: str, value: str) -> Iterator[str]:
+    """Warn about a secret in an option that is rendered into a ConfigMap."""
+    names_a_plugin = section_name(section) == "auth"  # such as Keystone's `password` and `token`
+    if not names_a_plugin and holds_secret(key, value):
+        yield f"{path}: is stored in a ConfigMap, so anyone who can read ConfigMaps in this namespace sees it"
 
 
 def is_stored(old: object, value: str, *path: str) -> bool:

@@ -10,6 +10,8 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final, TypeAlias
 
+from moorage.core.redaction import is_secret_name
+
 Lines: TypeAlias = tuple[str, ...]
 
 _CONTROL: Final = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
@@ -17,7 +19,6 @@ _BARE: Final = re.compile(r"[A-Za-z0-9_./:,=%!-]+")
 _NAME: Final = re.compile(r"[A-Za-z][A-Za-z0-9]*")
 _EXPANDED: Final = "${"
 _DOLLAR: Final = "MOORAGE_DOLLAR"
-_SECRET_DIRECTIVE: Final = re.compile(r"secret|passphrase|password", re.IGNORECASE)
 PREAMBLE: Final[Lines] = (f'Define {_DOLLAR} "$"',)
 """Must precede the first directive written by `exact`."""
 
@@ -82,7 +83,7 @@ def _checked(name: str, value: str) -> str:
         raise UnsafeText(name, "is empty")
     if _CONTROL.search(value):
         raise UnsafeText(name, "holds a control character")
-    if _SECRET_DIRECTIVE.search(name) and is_command(value):
+    if is_command(value) and is_secret_name(name):
         raise UnsafeText(name, "starts with exec:, which the module would run")
     return value
 

@@ -2,40 +2,25 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from collections.abc import Callable, MutableMapping
-from functools import lru_cache
 from typing import Any
 
 import structlog
 
 from moorage.core import json as wire
 from moorage.core.errors import InputError
-
-_SECRET_NAME = re.compile(r"authorization|password|passwd|secret_value|token|private_key", re.IGNORECASE)
-_SECRET_TEXT = re.compile(r"(?i)\b(bearer|basic)\s+[A-Za-z0-9._~+/=-]{8,}")
+from moorage.core.redaction import HIDDEN, is_secret_name, without_credentials
 
 
 def redact(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    """Mask fields with secret names, and Authorization values in any text."""
+    """Mask fields with secret names, and credentials in any text."""
     for name, value in event.items():
-        if _is_secret(name):
-            event[name] = "***"
-        elif isinstance(value, str) and _may_hold_one(value):
-            event[name] = _SECRET_TEXT.sub(r"\1 ***", value)
+        if is_secret_name(name):
+            event[name] = HIDDEN
+        elif isinstance(value, str):
+            event[name] = without_credentials(value)
     return event
-
-
-@lru_cache(maxsize=256)
-def _is_secret(name: str) -> bool:
-    return _SECRET_NAME.search(name) is not None
-
-
-def _may_hold_one(text: str) -> bool:
-    """A fast pre-check for the regular expression."""
-    lower = text.lower()
-    return "bearer" in lower or "basic" in lower
 
 
 def _line(event: MutableMapping[str, Any], default: Callable[[Any], Any]) -> str:

@@ -12,6 +12,7 @@ from typing import Literal, NamedTuple
 from moorage.core import names
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, Key
+from moorage.core.redaction import without_credentials
 from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests import Note
 from moorage.schema import Admission, FieldError, Review
@@ -180,7 +181,8 @@ def _reporter(findings: list[Finding], file: str, document: int, obj: JsonObject
     key = _key(obj)
 
     def report(severity: Literal["error", "warning"], path: str, rule: str, message: str) -> None:
-        findings.append(Finding(file, document, obj["kind"], key.namespace, key.name, severity, path, rule, message))
+        shown = without_credentials(message)  # an error may quote the value
+        findings.append(Finding(file, document, obj["kind"], key.namespace, key.name, severity, path, rule, shown))
 
     return report
 

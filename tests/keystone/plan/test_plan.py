@@ -9,6 +9,7 @@ from tests.cli.runner import run_moorage
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 from tests.keystone.plan import clouds
 from tests.keystone.plan.clouds import adopting, ldap, oidc, prerequisites
+from tests.secret_table import CANARY, SECRETS
 
 from moorage.apiserver.patch import merge_patch
 from moorage.core.errors import InputError
@@ -72,6 +73,18 @@ async def test_applied_manifests_change_nothing_until_they_are_deleted(env, clus
     assert marks(deletion) == {(kind, "cuts-access", False) for kind in cut}
     assert deletion.changes
     assert not deletion.obstacles
+
+
+async def test_secrets_that_were_stored_by_hand_are_hidden(env):
+    clouds.add_directory(env.cloud)
+    for config in env.cloud.configs.values():
+        config["ldap"] = SECRETS | config["ldap"]
+
+    plan = await env.plan([*prerequisites(env.auth_url), adopting(ldap())], cluster=False)
+
+    output = json.dumps(plan.to_wire())
+    assert CANARY not in output
+    assert "ldap.transport_url" in output
 
 
 def with_roles(**roles):

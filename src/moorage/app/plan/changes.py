@@ -7,6 +7,7 @@ from typing import Any, Final
 from urllib.parse import unquote
 
 from moorage.core.meta import JsonObject, Key
+from moorage.core.redaction import HIDDEN, without_secrets
 from moorage.core.urls import without_user
 from moorage.keystone.backend import effects
 from moorage.keystone.backend.effects import Effect
@@ -58,10 +59,10 @@ def describe(backend: Key, write: Write, cloud: Overlay, *, held: bool) -> Chang
 def _concealed(name: str, value: Any) -> Any:
     """The bind DN comes from a Secret, and a URL that was stored by hand may have a password."""
     if name == "ldap.user" and value:
-        return "***"
+        return HIDDEN
     if name == "ldap.url" and "@" in str(value):
         return ",".join(map(without_user, str(value).split(",")))
-    return value
+    return without_secrets(value, name)
 
 
 def _flattened(obj: JsonObject) -> JsonObject:

@@ -13,12 +13,11 @@ from moorage.cinder.validation import OPTION_NAME
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
 from moorage.openstack.option_types import FALSE_WORDS
-from moorage.openstack.options import check_option, is_stored
+from moorage.openstack.options import check_option, config_map_warnings, is_stored
 from moorage.schema.fielderror import forbidden, invalid
 from moorage.schema.review import Finding
 
 _SECTION: Final = re.compile(r"[A-Za-z0-9_.-]+")
-_CREDENTIAL: Final = re.compile(r"(.*_)?(password|secret|secret_key|transport_url|connection)")
 _USE_SERVICE_USER: Final = "is a secret; use spec.serviceUser.secretRef"
 _NO_CAPABILITIES: Final = "must stay empty, because the pods have no capabilities to keep"
 DENIED: Final = {
@@ -86,5 +85,4 @@ def _warnings(cinder: Cinder, path: str, section: str, key: str, value: str) -> 
         and value.lower() in FALSE_WORDS
     ):
         yield f"{path}: turns off the TLS that spec.messaging.tls declares; remove one of the two"
-    if _CREDENTIAL.fullmatch(key) and value and value.lower() not in ("true", "false"):
-        yield f"{path}: is stored in a ConfigMap, so anyone who can read ConfigMaps in this namespace sees it"
+    yield from config_map_warnings(path, section, key, value)

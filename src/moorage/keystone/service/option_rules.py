@@ -11,7 +11,7 @@ from moorage.core.edits import held_warnings
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.service import KIND, Keystone
 from moorage.openstack.option_types import FALSE_WORDS
-from moorage.openstack.options import check_option, normalized
+from moorage.openstack.options import check_option, config_map_warnings, normalized
 from moorage.schema.fielderror import FieldError
 
 from .catalogue import option_types
@@ -26,6 +26,7 @@ def check(keystone: Keystone, old: JsonObject | None) -> Iterator[FieldError | s
         for key, value in sorted(config.items()):
             unchanged = (section, key, value) in stored
             yield from check_option(option_types(keystone), f"{path}[{key}]", section, key, value, stored=unchanged)
+            yield from config_map_warnings(f"{path}[{key}]", section, key, value)
     declared = declared_options(keystone)
     yield from _default_directory_warnings(keystone, normalized(declared))
     yield from _lockout_warnings(normalized(declared))

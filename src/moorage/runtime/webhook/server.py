@@ -128,7 +128,7 @@ class SelfManagedCA:
             await self.client.create(SECRETS, {"metadata": meta, "type": "kubernetes.io/tls", "data": encoded})
         else:
             await self.client.replace(SECRETS, {**stored, "data": encoded})
-        _log.info("created a webhook CA", secret=self.place.secret)
+        _log.info("created a webhook CA", secret_name=self.place.secret)
 
     async def _inject(self, bundle: str) -> None:
         encoded = base64.b64encode(bundle.encode()).decode()
