@@ -171,6 +171,22 @@ class Group(OnServer):
         return members | {f"claim {key}" for group in groups for key, _ in group.claims}
 
 
+class ListingGroup(Group):
+    """A group whose list is all that restricts a client."""
+
+    faults = (Typo("allowedOIDCClients.0.name"), Typo("allowedOIDCClients.0.namespace"))
+
+    async def populate(self):
+        await super().populate()
+        await self.harness.create("OIDCClient", "payroll", callbackUrls=[CALLBACK])
+        await self.edit({"allowedOIDCClients": [{"name": "payroll", "namespace": NAMESPACE}]})
+
+    async def access(self):
+        [client] = self.store.clients.values()
+        allowed = {f"group {id}" for id in client.groups} if client.settings["isGroupRestricted"] else {"all users"}
+        return await super().access() | allowed
+
+
 class User(OnServer):
     kind = user.KIND
     faults = (
@@ -314,4 +330,4 @@ class DeployedInstance(Subject):
         return {child["metadata"]["uid"]: child.get("data") for child in await self.kept_children()}
 
 
-SUBJECTS = (ExternalInstance, DeployedInstance, User, Group, Api, Client)
+SUBJECTS = (ExternalInstance, DeployedInstance, User, Group, ListingGroup, Api, Client)

@@ -30,7 +30,7 @@ def lint_files(paths: Sequence[str], old: Sequence[str]) -> LintResult:
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
     result = _admit(given, stored)
     late = [finding for finding in _release_warnings(result, given) if finding not in result.findings]
-    late += (*_kind_warnings(given), *_cinder_warnings(result, given), *_secret_warnings(result, given))
+    late += (*_kind_warnings(given), *_combination_warnings(result, given), *_secret_warnings(result, given))
     late += _user_id_warnings(result, given)
     return result._replace(findings=(*result.findings, *late))
 
@@ -165,15 +165,24 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
             yield _finding(item, "warning", path, "Warning", f"{path}: the reference is to a Keystone; {MISSING_KIND}")
 
 
-def _cinder_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
-    if not any(obj["kind"] == "CinderBackend" for obj in result.admitted):
-        return
-    from moorage.cinder.combinations import find_warnings
-
+def _combination_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
     places = {(item.kind, item.key): item for item in given}
-    for kind, key, text in find_warnings(result.admitted):
+    for kind, key, text in _suspect_combinations(result):
         if item := places.get((kind, key)):
             yield _finding(item, "warning", path_of(text), "Warning", text)
+
+
+def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
+    """Import a system only if the input has one of its kinds."""
+    kinds = {obj["kind"] for obj in result.admitted}
+    if "CinderBackend" in kinds:
+        from moorage.cinder import combinations
+
+        yield from combinations.find_warnings(result.admitted)
+    if "PocketIDUserGroup" in kinds:
+        from moorage.pocketid.usergroup import hints
+
+        yield from hints.find_warnings(result.admitted)
 
 
 def _secret_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:

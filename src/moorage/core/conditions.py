@@ -78,6 +78,11 @@ def is_ready(obj: Mapping[str, Any]) -> bool:
     return ready is not None and ready.is_true
 
 
+def ready_reason(obj: Mapping[str, Any]) -> str:
+    ready = find(from_wire((obj.get("status") or {}).get("conditions")), "Ready")
+    return ready.reason if ready else ""
+
+
 def merge(
     stored: Sequence[Condition], desired: Sequence[Condition], *, generation: int, now: str
 ) -> tuple[Condition, ...]:

@@ -239,14 +239,26 @@ async def test_allowed_clients_are_reported_but_not_written(env: Harness) -> Non
     await env.set_status("OIDCClient", "app", clientID="app-id", conditions=condition())
     events: list[Event] = []
     await env.create(KIND, NAME, allowedOIDCClients=[{"name": "app"}, {"name": "none"}])
-    assert isinstance(await env.settle(NAME, events), Done)
+    await env.settle(NAME, events)
     stored = await env.stored(KIND, NAME)
     assert stored is not None
     assert stored["status"]["allowedOIDCClientIDs"] == ["app-id"]
-    assert [event.message for event in events if event.type == "Warning"] == [
-        "spec.allowedOIDCClients: PocketIDOIDCClient pocket-id/none does not exist"
-    ]
+    assert stored["status"]["unresolvedOIDCClients"] == ["pocket-id/none"]
+    assert ready_status(stored) == "False/ClientNotFound"
+    [warning] = [event.message for event in events if event.type == "Warning"]
+    assert warning.startswith("spec.allowedOIDCClients: PocketIDOIDCClient pocket-id/none does not exist")
     assert not [line for line in env.fake.journal.lines() if "clients" in line]
+
+
+async def test_client_of_another_instance_is_named_beside_a_missing_user(env: Harness) -> None:
+    await env.create("OIDCClient", "app", instanceSelector={"matchLabels": {"server": "other"}})
+    await env.create(KIND, NAME, allowedOIDCClients=[{"name": "app"}], users={"usernames": ["nobody"]})
+    await env.settle(NAME)
+
+    stored = await env.stored(KIND, NAME)
+    assert stored is not None
+    assert ready_status(stored) == "False/UserNotFound"
+    assert stored["status"]["unresolvedOIDCClients"] == ["pocket-id/app"]
 
 
 @pytest.mark.case("PIDX14")

@@ -73,7 +73,7 @@ async def test_tenant_listing_another_namespaces_client_gets_a_warning(env: Harn
     events: list[Event] = []
     await env.create(KIND, NAME, allowedOIDCClients=[{"name": "wiki", "namespace": INSTANCE_NAMESPACE}])
     await env.settle(NAME, events)
-    assert ready_status(await env.stored(KIND, NAME)) == "True/Reconciled"
+    assert ready_status(await env.stored(KIND, NAME)) == "False/ClientNotFound"
     (event,) = [event for event in events if event.reason == "NotPermitted"]
     assert "identity/wiki is in another namespace" in event.message
 

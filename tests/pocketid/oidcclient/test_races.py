@@ -90,6 +90,23 @@ async def test_unlisted_client_is_unrestricted_after_a_grace_period(env: Harness
     assert (group_restriction(env), (await env.ready_status())[0]) == ((False, set()), "True/Reconciled")
 
 
+async def test_restart_does_not_end_the_grace_period(env: Harness, clock: SimulatedClock) -> None:
+    await unlisted(env, clock)
+    await env.settle()
+    assert (group_restriction(env)[0], (await env.ready_status())[0]) == (True, "False/Opening")
+
+
+async def test_grace_period_starts_when_a_misspelt_entry_is_removed(env: Harness, clock: SimulatedClock) -> None:
+    await unlisted(env, clock)
+    for entries, seconds, reason in (([{"name": "wik"}], 30, "OpeningHeldBack"), (None, 3, "Opening")):
+        await env.client.patch(USER_GROUP.resource, Key(NAMESPACE, "staff"), {"spec": {"allowedOIDCClients": entries}})
+        await clock.run(seconds)
+        assert (group_restriction(env)[0], (await env.ready_status())[0]) == (True, f"False/{reason}")
+
+    await clock.run(8)
+    assert group_restriction(env) == (False, set())
+
+
 @pytest.mark.case("PIDG2")
 async def test_recreated_group_is_not_resolved_from_a_stale_list(env: Harness, clock: SimulatedClock) -> None:
     old = env.add_server_group("staff")

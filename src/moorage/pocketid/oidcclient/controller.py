@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from moorage.core.conditions import ready_reason
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
@@ -32,6 +33,7 @@ from .apply import apply
 from .decide import decide
 from .observe import observe
 from .plans import Plan
+from .registration.decide_config import OPENING_HELD
 from .registration.observe_groups import BY_LISTED
 from .report import report
 from .state import ClientState
@@ -44,6 +46,7 @@ _LISTING: Final = reference_index(USER_GROUP.resource, BY_LISTED, client_refs)
 _NAMING: Final = reference_index(KIND.resource, BY_GROUP, group_refs)
 _USING: Final = reference_index(KIND.resource, BY_API, api_refs)
 _WAITING: Final = Index(KIND.resource, BY_HOLDER, holder)
+_BY_REASON: Final = Index(KIND.resource, "pocketid-client-by-reason", lambda client: [ready_reason(client)])
 _HOLDER: Final = referenced_keys(_WAITING)
 _OWNER: Final = owned(KIND)
 _NAMED_BY: Final = by_index(KIND.resource, _NAMING.name, own_key)
@@ -51,8 +54,9 @@ _LISTED_BY: Final = referenced_keys(_LISTING)
 
 
 def _by_group(group: JsonObject, caches: Caches) -> Iterable[Key]:
-    """Clients that name the group, and those that the group lists."""
-    return [*_NAMED_BY(group, caches), *_LISTED_BY(group, caches)]
+    """Clients that name the group, those that it lists, and those that it may keep from opening."""
+    held = caches.list(KIND.resource, index=_BY_REASON.name, value=OPENING_HELD)
+    return [*_NAMED_BY(group, caches), *_LISTED_BY(group, caches), *map(key_of, held)]
 
 
 def _reference_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
@@ -62,7 +66,7 @@ def _reference_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 def _read(obj: JsonObject) -> object:
     meta = obj["metadata"]
     status = obj.get("status") or {}
-    result = [(item["type"], item["status"]) for item in status.get("conditions") or ()]
+    result = [(item["type"], item["status"], item.get("reason")) for item in status.get("conditions") or ()]
     ids = tuple(status.get(name) for name in ("groupID", "apiID", "resource", "permissions", "instance"))
     return meta.get("generation"), meta.get("deletionTimestamp"), ids, result
 
@@ -120,6 +124,7 @@ CONTROLLER: Final[ControllerSpec[ClientState, Plan]] = ControllerSpec(
         _USING,
         _LISTING,
         _WAITING,
+        _BY_REASON,
     ),
     rounds=80,
 )

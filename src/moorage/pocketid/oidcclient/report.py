@@ -37,7 +37,7 @@ REASONS: Final = {
         "APIClientError", "Conflict", "NotPermitted", "Creating", "Opening", "MetadataRefreshError", "GetError",
         "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion", "ReconcileError",
         "SCIMReconcileError", "APIAccessReconcileError", "ClientSecretSyncError", "SecretReconcileError",
-        "ForeignSecret", "TooManySteps", "Deleting", "AdoptionBlocked",
+        "ForeignSecret", "TooManySteps", "Deleting", "AdoptionBlocked", "OpeningHeldBack",
     )
 }  # fmt: skip
 """Condition reasons, for the generated reference."""
@@ -49,7 +49,7 @@ EVENTS: Final = (
     "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
     "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")),
     "UserGroupNotFound", "UnsupportedVersion", "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps",
-    "AdoptionBlocked",
+    "AdoptionBlocked", "OpeningHeldBack",
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 

@@ -129,6 +129,7 @@ class Groups:
         unready: referenced groups that are not Ready. They still count.
         pending: groups that list the client but do not exist on the server yet.
         vanished: every group that listed the client is gone.
+        hold: why the removal of the last group may be a mistake, and how to go on.
         opens_in: seconds until the restriction is lifted after the last group was removed.
     """
 
@@ -138,6 +139,7 @@ class Groups:
     pending: tuple[str, ...] = ()
     listed_by: tuple[str, ...] = ()
     vanished: bool = False
+    hold: str = ""
     opens_in: float = 0.0
     references: References = field(default_factory=dict)
 
@@ -148,7 +150,7 @@ class Groups:
             return None
         if self.ids:
             return True
-        return None if self.pending or self.vanished or self.opens_in else False
+        return None if self.pending or self.vanished or self.hold or self.opens_in else False
 
     def desired_for(self, client: Client) -> frozenset[str] | None:
         """The groups that the client should have, or None to leave them unchanged."""

@@ -26,6 +26,8 @@ from .references import (
 FINALIZER: Final = f"{GROUP}/user-group-finalizer"
 CLIENT_FINALIZER: Final = f"{GROUP}/oidc-client-finalizer"
 """Held while a PocketIDOIDCClient names the group."""
+CLIENT_NOT_FOUND: Final = "ClientNotFound"
+"""The reason of a group that is complete, except that a listed client does not resolve."""
 _WORD: Final[Any] = field(doc="A name or an id.", min_length=1, max_length=255)
 
 
@@ -92,6 +94,12 @@ class Status(BoundStatus):
     )
     allowed_oidc_client_ids: tuple[str, ...] | None = field(
         None, alias="allowedOIDCClientIDs", doc="Client IDs that the group may use.", list_type="atomic"
+    )
+    unresolved_oidc_clients: tuple[str, ...] | None = field(
+        None,
+        alias="unresolvedOIDCClients",
+        doc="Entries of spec.allowedOIDCClients that restrict no client, as namespace/name.",
+        list_type="atomic",
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
+from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
@@ -23,7 +24,7 @@ from moorage.pocketid.lifecycle.rules import (
 )
 from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
 from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
-from moorage.pocketid.types.usergroup import CLIENT_FINALIZER
+from moorage.pocketid.types.usergroup import CLIENT_FINALIZER, CLIENT_NOT_FOUND
 from moorage.runtime.spec import Event, Finalized
 
 from .admission import limits
@@ -106,6 +107,18 @@ def users_are_found(state: GroupState) -> Decision[Plan]:
     return Waiting("UserNotFound", message, after=state.resync)
 
 
+def clients_are_found(state: GroupState) -> Decision[Plan]:
+    if not state.unresolved_clients:
+        return None
+
+    entries = [f"PocketIDOIDCClient {entry.key} {entry.why}" for entry in state.unresolved_clients]
+    message = (
+        f"spec.allowedOIDCClients: {join_limited(entries, 10, '; ')}; such an entry restricts no client, so correct its"
+        " name or namespace, or remove it"
+    )
+    return Waiting(CLIENT_NOT_FOUND, message, after=state.resync)
+
+
 def _desired_members(state: GroupState) -> frozenset[str]:
     """Keep members that others added."""
     present = (state.found.users if state.found else None) or frozenset()
@@ -126,6 +139,7 @@ RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     members_are_current,
     directory_agrees,
     users_are_found,
+    clients_are_found,  # last, so that its reason means that everything else is applied
 )
 
 

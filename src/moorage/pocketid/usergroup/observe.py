@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import Key
+from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
@@ -25,10 +25,12 @@ from moorage.pocketid.lifecycle.observe import (
 from moorage.pocketid.lifecycle.state import PatchStatus, key_in
 from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, User, nfc
 from moorage.pocketid.settings import settings
+from moorage.pocketid.tenancy.listed_clients import listed_clients, unresolved_clients
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.types.usergroup import KIND
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.parsing import text_at
 from moorage.runtime.spec import Finalized
 
 from .decide import OWNERSHIP, decide
@@ -54,7 +56,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
     search = _search(ctx, state, binding.client)
     if group.metadata.deletion_timestamp:
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
-    return await _observe_server(ctx, _with_clients(ctx, state), binding.client, search)
+    return await _observe_server(ctx, _with_clients(ctx, state, obj), binding.client, search)
 
 
 def _search(ctx: ReconcileContext, state: GroupState, client: PocketID) -> Search[Group]:
@@ -100,26 +102,13 @@ def _needs_refetch(state: GroupState) -> bool:
     return not isinstance(result, Outcome | Finalized | PatchStatus)
 
 
-def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
-    """Resolve the listed clients. A missing client does not make the group fail."""
-    ids = []
-    absent = []
-    disallowed = []
-    for ref in state.resource.spec.allowed_oidc_clients or ():
-        key = key_in(ref, state.resource.metadata.namespace)
-        obj = ctx.cache.get(CLIENT.resource, key)
-        if key.namespace != state.resource.metadata.namespace and not state.binding.trusted:
-            disallowed.append(str(key))
-        elif obj is None:
-            absent.append(str(key))
-        elif id := (obj.get("status") or {}).get("clientID"):
-            ids.append(id)
-    return replace(
-        state,
-        clients=tuple(sorted(set(ids))),
-        missing_clients=tuple(sorted(absent)),
-        disallowed=tuple(sorted(disallowed)),
-    )
+def _with_clients(ctx: ReconcileContext, state: GroupState, group: JsonObject) -> GroupState:
+    assert state.binding.obj is not None
+    unresolved = tuple(unresolved_clients(group, state.binding.obj, ctx.cache))
+
+    resolved = set(listed_clients(group)).difference(entry.key for entry in unresolved)
+    ids = {text_at(ctx.cache.get(CLIENT.resource, key), "status", "clientID") for key in resolved}
+    return replace(state, clients=tuple(sorted(filter(None, ids))), unresolved_clients=unresolved)
 
 
 async def _with_members(ctx: ReconcileContext, state: GroupState, client: PocketID) -> GroupState:

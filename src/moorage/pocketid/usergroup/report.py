@@ -14,43 +14,40 @@ from moorage.pocketid.lifecycle.report import (
 )
 from moorage.pocketid.tenancy.authorization import deny_if_untrusted
 from moorage.pocketid.types.references import READY
+from moorage.pocketid.types.usergroup import CLIENT_NOT_FOUND
 from moorage.runtime.spec import Event, Report
 
 from .state import GroupState
 
-REASONS: Final = {READY: (*SHARED_REASONS, "ManagedByDirectory", "NotPermitted", "UserNotFound")}
+REASONS: Final = {READY: (*SHARED_REASONS, "ManagedByDirectory", "NotPermitted", "UserNotFound", CLIENT_NOT_FOUND)}
 """Condition reasons, for the generated reference."""
 EVENTS: Final = (
-    "GroupCreated", "GroupAdopted", "GroupUpdated", "GroupDeleted", "Retained", "ClientNotFound", "ManagedByDirectory",
+    "GroupCreated", "GroupAdopted", "GroupUpdated", "GroupDeleted", "Retained", CLIENT_NOT_FOUND, "ManagedByDirectory",
     "NotPermitted", "UserNotFound", *SHARED_EVENTS,
 )  # fmt: skip
 """Event reasons, for the generated reference."""
+_AFTER_MEMBERS: Final = ("UserNotFound", CLIENT_NOT_FOUND)
+"""Reasons of the rules that run once the members are written."""
 
 
 def report(state: GroupState, outcome: Outcome) -> Report:
     done = build_report(
         state, outcome, successor_status(state) | ({} if state.owned is None else _status(state, outcome))
     )
-    absent = [
-        Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
-        for name in state.missing_clients
+    denials = [
+        deny_if_untrusted(state, f"spec.allowedOIDCClients: {entry.key} {entry.why}")
+        for entry in state.unresolved_clients
+        if not entry.permitted
     ]
-    disallowed = [
-        Event(
-            "Warning",
-            "NotPermitted",
-            deny_if_untrusted(state, f"spec.allowedOIDCClients: {name} is in another namespace"),
-        )
-        for name in state.disallowed
-    ]
-    return Report(done.conditions, done.status, (*done.events, *absent, *disallowed))
+    events = (*done.events, *(Event("Warning", "NotPermitted", message) for message in denials))
+    return Report(done.conditions, done.status, events)
 
 
 def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
     group = state.found
     stored = state.resource.status
     assert group is not None
-    narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not state.unresolved_refs)
+    narrowed = isinstance(outcome, Done) or (outcome.reason in _AFTER_MEMBERS and not state.unresolved_refs)
     settled = state.managed_members & state.members if narrowed else state.managed_members
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
@@ -66,4 +63,5 @@ def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
         "managedUserIDs": sorted(settled) or None,
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
         "allowedOIDCClientIDs": list(state.clients) or None,
+        "unresolvedOIDCClients": [str(entry.key) for entry in state.unresolved_clients] or None,
     }

@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
 from moorage.pocketid.rest.models import Claim, Group, nfc
+from moorage.pocketid.tenancy.listed_clients import Unresolved
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
 
 
@@ -54,7 +55,7 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
         missing: an error message for each unresolved user.
         unresolved_refs: a `userRefs` entry is unresolved. It could be any member, so none is removed.
         clients: IDs of the listed clients.
-        disallowed: listed clients in namespaces that this group may not affect.
+        unresolved_clients: entries of that list that restrict no client.
     """
 
     members: frozenset[str] = frozenset()
@@ -62,8 +63,7 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
     missing: tuple[str, ...] = ()
     unresolved_refs: bool = False
     clients: tuple[str, ...] = ()
-    missing_clients: tuple[str, ...] = ()
-    disallowed: tuple[str, ...] = ()
+    unresolved_clients: tuple[Unresolved, ...] = ()
 
     @cached_property
     def name(self) -> str:

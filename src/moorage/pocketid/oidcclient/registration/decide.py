@@ -67,6 +67,9 @@ def spec_is_within_size(state: ClientState) -> Decision:
 
 def sync_group_finalizer(state: ClientState) -> Decision:
     """Keep the finalizer while a group lists the client, and until the status records that all such groups vanished."""
+    if state.groups.hold:
+        return None  # the finalizer is the record that a group listed the client
+
     recorded = state.client.status.groups_vanished or state.terminating
     desired = bool(state.groups.listed_by) or (state.groups.vanished and not recorded)
     present = GROUP_FINALIZER in state.client.metadata.finalizers

@@ -17,6 +17,9 @@ from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support
 
 from .desired import differing, supports, unsent, update_body
 
+OPENING: Final = "Opening"
+OPENING_HELD: Final = "OpeningHeldBack"
+
 
 def groups_are_set(state: ClientState) -> Decision:
     client = state.found
@@ -51,12 +54,19 @@ def groups_are_resolved(state: ClientState) -> Decision:
     return None
 
 
+def hold_opening(state: ClientState) -> Decision:
+    if not state.groups.hold:
+        return None
+    message = f"no group lists this client any more, but opening it to all users is pending: {state.groups.hold}"
+    return Waiting(OPENING_HELD, message, after=state.settings.resync)
+
+
 def delay_opening(state: ClientState) -> Decision:
     """Wait before lifting a restriction: a client that moves between two groups' lists is briefly in neither."""
     if not state.groups.opens_in:
         return None
     message = "no groups are listed any more: the client opens to all users in a few seconds unless a group is added"
-    return Waiting("Opening", message, after=state.groups.opens_in)
+    return Waiting(OPENING, message, after=state.groups.opens_in)
 
 
 def settings_are_current(state: ClientState) -> Decision:
@@ -131,5 +141,6 @@ GROUP_RULES: Final[tuple[Rule, ...]] = (
     stop_on_failure(Part.GROUPS),
     groups_are_set,
     groups_are_resolved,
+    hold_opening,
     delay_opening,
 )

@@ -11,16 +11,21 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.pause import is_paused
 from moorage.pocketid.lifecycle.client_factory import ServerCache
 from moorage.pocketid.oidcclient.observe_references import instance_mismatch
 from moorage.pocketid.oidcclient.state import ClientState, Fault, Groups
 from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, nfc
-from moorage.pocketid.tenancy.selection import applies_to, trusts
+from moorage.pocketid.tenancy.listed_clients import may_mean, may_reach, unresolved_clients
+from moorage.pocketid.tenancy.selection import applies_to
 from moorage.pocketid.types.client_access import GroupRef
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER
+from moorage.pocketid.types.usergroup import CLIENT_NOT_FOUND
 from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.parsing import text_at
 
+from .decide_config import OPENING
 from .observe import unknown
 
 BY_LISTED: Final = "pocketid-group-by-client"
@@ -39,15 +44,16 @@ def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
     vanished = (
         not found and state.client.spec.allowed_user_groups is None and _listing_group_vanished(ctx, state, instance)
     )
-    return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)), vanished=vanished)
+    would_open = not (found or vanished or state.client.spec.allowed_user_groups or state.terminating)
+    hold = min(_holds(ctx, state, instance), default="") if would_open and instance else ""
+    return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)), vanished=vanished, hold=hold)
 
 
 def _may_list(group: JsonObject, state: ClientState, instance: JsonObject | None) -> bool:
     """Whether the group is active on this instance, and in the client's namespace or a trusted one."""
     if instance is None or is_terminating(group) or not applies_to(group, instance):
         return False
-    namespace = group["metadata"]["namespace"]
-    return bool(namespace == state.key.namespace or trusts(instance, namespace))
+    return may_reach(group, state.key, instance)
 
 
 def _listing_group_vanished(ctx: ReconcileContext, state: ClientState, instance: JsonObject | None) -> bool:
@@ -62,6 +68,31 @@ def _listing_group_vanished(ctx: ReconcileContext, state: ClientState, instance:
     known = {(item.get("status") or {}).get("groupID") for item in staying}
     recorded = status.allowed_user_group_ids
     return not recorded or not known.issuperset(recorded)
+
+
+def _holds(ctx: ReconcileContext, state: ClientState, instance: JsonObject) -> Iterator[str]:
+    """Yield the reasons not to open a client that has lost its last group.
+
+    Any unresolved entry of that group may stand for the client. Another group's entry must resemble its name, or one
+    mistake would affect every client.
+    """
+    recorded = state.client.status.allowed_user_group_ids or ()
+    was_listed = GROUP_FINALIZER in state.client.metadata.finalizers
+    if not recorded and not was_listed:
+        return
+
+    for group in ctx.cache.list(USER_GROUP.resource):
+        if not _may_list(group, state, instance):
+            continue
+
+        name = f"{USER_GROUP.kind} {key_of(group)}"
+        is_former = was_listed and text_at(group, "status", "groupID") in recorded
+        if is_former and is_paused(group):
+            yield f"{name} is paused; resume it"
+
+        for entry in unresolved_clients(group, instance, ctx.cache):
+            if is_former or may_mean(entry.key, state.key):
+                yield f"spec.allowedOIDCClients of {name} has {entry.key}, which {entry.why}; correct or remove it"
 
 
 async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCache, *, fresh: bool = False) -> Groups:
@@ -113,13 +144,21 @@ def _reference_name(ref: GroupRef, state: ClientState) -> str:
 def _opens_in(state: ClientState, cache: ServerCache) -> float:
     """Return the remaining grace period, counted from when this process first saw the groups removed."""
     uid = state.client.metadata.uid
+    if state.groups.hold:
+        cache.restricted[uid] = None
+        return 0.0
+
+    was_opening = any(item.reason == OPENING for item in state.client.status.conditions)
+    if was_opening:
+        cache.restricted.setdefault(uid, None)  # a restart must not cut the period short
     if uid not in cache.restricted:
         return 0.0
     since = cache.restricted[uid] = cache.restricted[uid] or state.now
     passed = (state.now - since).total_seconds()
     if 0 <= passed < GRACE and not state.groups.vanished:
         return GRACE - passed
-    del cache.restricted[uid]
+    if not was_opening:  # otherwise a failed write would start the period again
+        del cache.restricted[uid]
     return 0.0
 
 
@@ -127,7 +166,9 @@ def _unready(ctx: ReconcileContext, state: ClientState) -> Iterator[Fault]:
     """Report groups that are not Ready. They still restrict the client, or one unknown member would open it."""
     for ref in state.client.spec.allowed_user_groups or ():
         group = ctx.cache.get(USER_GROUP.resource, _key(ref, state))
-        if group is not None and not conditions.is_ready(group):
+        if group is None or conditions.is_ready(group):
+            continue
+        if conditions.ready_reason(group) != CLIENT_NOT_FOUND:  # that concerns another client
             yield _not_ready(key_of(group))
 
 

@@ -1,0 +1,46 @@
+"""`lint` and admission warn about a group's list that may leave a client open."""
+
+import pytest
+
+from moorage.app.lint import lint_manifests
+from moorage.runtime.manifests import Manifest
+
+
+def resource(kind, namespace, name, **spec):
+    metadata = {"namespace": namespace, "name": name}
+    return {"apiVersion": "pocketid.internal/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec}
+
+
+def group(*entries):
+    return resource("PocketIDUserGroup", "identity", "staff", allowedOIDCClients=list(entries))
+
+
+def warned(*objects, stored=()):
+    result = lint_manifests([Manifest("input", at, obj) for at, obj in enumerate(objects)], stored)
+    return [item.path for item in result.findings if item.severity == "warning"]
+
+
+@pytest.mark.parametrize(
+    ("entry", "paths"),
+    [
+        ({"name": "payroll"}, ["spec.allowedOIDCClients[0].namespace"]),
+        ({"name": "payrol", "namespace": "apps"}, ["spec.allowedOIDCClients[0].name"]),
+        ({"name": "payroll", "namespace": "apps"}, []),
+        ({"name": "kept-elsewhere"}, []),
+    ],
+)
+def test_lint_hints_at_a_similar_client(entry, paths):
+    client = resource("PocketIDOIDCClient", "apps", "payroll", callbackUrls=["https://payroll.example.org/cb"])
+    assert warned(group(entry), client) == paths
+
+
+@pytest.mark.parametrize(
+    ("entries", "paths"),
+    [
+        ([{"name": "wiki"}], ["spec.allowedOIDCClients"]),
+        ([], ["spec.allowedOIDCClients"]),
+        ([{"name": "wiki"}, {"name": "payroll", "namespace": "identity"}], []),
+    ],
+)
+def test_removing_a_client_warns(entries, paths):
+    assert warned(group(*entries), stored=[group({"name": "payroll"})]) == paths
