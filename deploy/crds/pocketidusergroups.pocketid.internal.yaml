@@ -322,6 +322,12 @@ spec:
                   type: string
                 description: Client IDs that the group may use.
                 x-kubernetes-list-type: atomic
+              unresolvedOIDCClients:
+                type: array
+                items:
+                  type: string
+                description: Entries of spec.allowedOIDCClients that restrict no client, as namespace/name.
+                x-kubernetes-list-type: atomic
             default:
               observedGeneration: -1
     subresources:
