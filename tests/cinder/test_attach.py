@@ -13,7 +13,6 @@ from tests.keystone.service.harness import established
 from moorage.cinder.workload import health
 from moorage.cinder.workload.baseline import ANNOTATION, baseline_of
 from moorage.core.meta import ResourceType
-from moorage.core.pause import PAUSE
 from moorage.core.secret_data import secret_data
 from moorage.kube.resources import CRDS
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, NETWORK_POLICY, SECRET
@@ -77,7 +76,7 @@ async def test_an_rbd_service_gets_the_size_guards_from_outside_its_image(harnes
 
 
 async def test_an_rbd_service_starts_on_the_scripts_of_an_earlier_operator(harness):
-    await harness.client.patch(CINDER, harness.key("cinder"), {"metadata": {"annotations": {PAUSE: "true"}}})
+    await harness.edit(CINDER, "cinder", image={"tag": "30.0.0"})  # refused, so the scheduler keeps its baseline
     baseline = baseline_of(await harness.get(DEPLOYMENT, "cinder-scheduler")).to_wire()
     del baseline["sizeGuards"]
     patch = {"metadata": {"annotations": {ANNOTATION: json.dumps(baseline)}}}

@@ -137,3 +137,12 @@ def test_lint_warns_about_each_secret_of_a_keystone(moorage):
         "spec.extraConfig[oslo_messaging_notifications][transport_url]",
         *(f"spec.plugins[0].config[{name}]" for name in SECRETS),
     }
+
+
+def test_error_does_not_quote_a_secret_that_ends_in_a_newline(moorage):
+    objects = example({name: f"{value}\n" for name, value in SECRETS.items()})
+
+    output = moorage("lint", "-", "-o", "json", given=yaml.safe_dump_all(objects)).stdout
+
+    assert CANARY not in output
+    assert "spec.plugins[0].config[client_secret]" in [item["path"] for item in json.loads(output)["findings"]]

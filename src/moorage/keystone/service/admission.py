@@ -68,6 +68,9 @@ def validate(review: Review) -> Verdict:
         *option_rules.check(keystone, review.old),
         *(database_edits(review.old, review.object) if review.old else ()),
     ]
+
+    refused = {item.path for item in found if isinstance(item, FieldError)}
+    found += option_rules.secret_warnings(keystone, refused)
     return to_verdict(found) + check_image_change(keystone, review)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 
 from pydantic import ValidationError
 
@@ -26,13 +26,20 @@ def check(keystone: Keystone, old: JsonObject | None) -> Iterator[FieldError | s
         for key, value in sorted(config.items()):
             unchanged = (section, key, value) in stored
             yield from check_option(option_types(keystone), f"{path}[{key}]", section, key, value, stored=unchanged)
-            yield from config_map_warnings(f"{path}[{key}]", section, key, value)
     declared = declared_options(keystone)
     yield from _default_directory_warnings(keystone, normalized(declared))
     yield from _lockout_warnings(normalized(declared))
     if before is not None:
         yield from held_warnings(identity_edits(declared_options(before), declared), keystone.metadata.annotations)
         yield from risky_edits(declared_options(before), declared)
+
+
+def secret_warnings(keystone: Keystone, refused: Container[str]) -> Iterator[str]:
+    """An option whose path is `refused` reaches no ConfigMap."""
+    for block, section, config in _blocks(keystone):
+        for key, value in sorted(config.items()):
+            if (path := f"{block}[{key}]") not in refused:
+                yield from config_map_warnings(path, section, key, value)
 
 
 def _parsed(old: JsonObject | None) -> Keystone | None:
