@@ -141,6 +141,8 @@ def test_lint_warns_about_each_secret_of_a_keystone(moorage):
 
 def test_error_does_not_quote_a_secret_that_ends_in_a_newline(moorage):
     objects = example({name: f"{value}\n" for name, value in SECRETS.items()})
+    backend = next(obj for obj in objects if obj["kind"] == "KeystoneIdentityBackend")
+    backend["spec"]["extraOptions"] = {"password": f"{CANARY}\n"}
 
     output = moorage("lint", "-", "-o", "json", given=yaml.safe_dump_all(objects)).stdout
 

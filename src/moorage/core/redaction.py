@@ -94,6 +94,11 @@ def holds_secret(name: str, value: str) -> bool:
     return _is_secret(name, value) or any(_spans(value, (_PEM,))) or any(_suspects(value))
 
 
+def quotable(name: str, value: str) -> str:
+    """An option's value as an error may quote it."""
+    return HIDDEN if is_secret_name(name) else value
+
+
 def without_credentials(message: str) -> str:
     """Hide the clear credentials in a message or a log line."""
     return _replaced(message, _spans(message, (_PEM, *_CREDENTIALS)), None)

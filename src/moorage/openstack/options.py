@@ -39,7 +39,10 @@ def check_option(
 def config_map_warnings(path: str, section: str, key: str, value: str) -> Iterator[str]:
     """Warn about a secret in an option that is rendered into a ConfigMap."""
     names_a_plugin = section_name(section) == "auth"  # such as Keystone's `password` and `token`
-    if not names_a_plugin and holds_secret(key, value):
+    if names_a_plugin or unsafe_options.refusal(key, value):
+        return
+
+    if holds_secret(key, value):
         yield f"{path}: is stored in a ConfigMap, so anyone who can read ConfigMaps in this namespace sees it"
 
 

@@ -16,7 +16,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.names import dns1123_subdomain, label_value, qualified_name
 from moorage.core.quantity import parse_quantity
-from moorage.core.redaction import HIDDEN, is_secret_name
+from moorage.core.redaction import quotable
 from moorage.core.urls import url_fault
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
 
@@ -268,13 +268,9 @@ def check_extra_config(config: dict[str, dict[str, str]]) -> Iterator[FieldError
     for section, options in sorted(config.items()):
         for key, value in sorted(options.items()):
             if _has_control_characters(section + key + value):
-                yield invalid(f"spec.extraConfig[{section}][{key}]", _shown(key, value), _CONTROL)
+                yield invalid(f"spec.extraConfig[{section}][{key}]", quotable(key, value), _CONTROL)
     if "connection" in config.get("database", {}):
         yield forbidden("spec.extraConfig[database][connection]", "is a secret and has no effect; use spec.database")
-
-
-def _shown(option: str, value: str) -> str:
-    return HIDDEN if is_secret_name(option) else value
 
 
 def cron_fault(text: str) -> str:
@@ -300,7 +296,7 @@ def check_single_line(path: str, text: str) -> Iterator[FieldError]:
 def _check_options(path: str, config: dict[str, str] | None) -> Iterator[FieldError]:
     for key, value in sorted((config or {}).items()):
         if _has_control_characters(key + value):
-            yield invalid(f"{path}[{key}]", _shown(key, value), _CONTROL)
+            yield invalid(f"{path}[{key}]", quotable(key, value), _CONTROL)
 
 
 def check_policy(overrides: PolicyOverrides | None) -> Iterator[FieldError]:

@@ -28,7 +28,10 @@ ADMIN = context.RequestContext("user", "project", is_admin=True)
 
 
 def load_driver(path, **options):
-    settings = importutils.import_object("cinder.volume.configuration.Configuration", [], config_group="backend")
+    from cinder.volume.configuration import Configuration
+    from cinder.volume.driver import volume_opts
+
+    settings = Configuration(volume_opts, config_group="backend")
     driver = importutils.import_object(f"cinder.volume.drivers.{path}", configuration=settings, host="cinder@backend")
     for name, value in options.items():
         command.CONF.set_override(name, value, "backend")

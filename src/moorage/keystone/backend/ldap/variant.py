@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from moorage.core.invisible import escaped
+from moorage.core.redaction import quotable
 from moorage.keystone.backend.field_checks import control_characters, fixed_keys
 from moorage.keystone.backend.render_inputs import Fault, RenderInputs
 from moorage.keystone.backend.variant import Rendered, RequiredSecret, Skip, Variant
@@ -340,7 +341,7 @@ def _check_option(ldap: Ldap, name: str, value: str) -> Iterator[Finding]:
         yield invalid(path, name, why)
     else:
         yield from _check_value(ldap, path, name, value)
-    yield from control_characters(path, value)
+    yield from (error._replace(value=quotable(name, value)) for error in control_characters(path, value))
 
 
 def _check_value(ldap: Ldap, path: str, name: str, value: str) -> Iterator[Finding]:
