@@ -32,10 +32,8 @@ def load_driver(path, **options):
     from cinder.volume.driver import volume_opts
 
     settings = Configuration(volume_opts, config_group="backend")
-    driver = importutils.import_object(f"cinder.volume.drivers.{path}", configuration=settings, host="cinder@backend")
-    for name, value in options.items():
-        command.CONF.set_override(name, value, "backend")
-    return driver
+    vars(settings).update(options)
+    return importutils.import_object(f"cinder.volume.drivers.{path}", configuration=settings, host="cinder@backend")
 
 
 def record(size):
@@ -48,6 +46,7 @@ def on_rbd():
     from cinder.volume.drivers.rbd import RBDVolumeProxy
 
     driver = load_driver("rbd.RBDDriver", rbd_pool="volumes", rbd_user="cinder", rbd_ceph_conf="/etc/ceph/ceph.conf")
+    driver.do_setup(ADMIN)
 
     def outdated():
         volume = record(1)
@@ -68,7 +67,7 @@ def on_rbd():
 
     source = outdated()
     for name, depth in (("clone", 5), ("full copy", 0)):
-        command.CONF.set_override("rbd_max_clone_depth", depth, "backend")
+        driver.configuration.rbd_max_clone_depth = depth
         volume = record(2)
         driver.create_cloned_volume(volume, source)
         yield name, stored(volume)
