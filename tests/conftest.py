@@ -8,14 +8,17 @@ Property tests have no deadline and are deterministic, so a commit gives the sam
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import os
 
 import pytest
+import uvloop
 from hypothesis import settings
 
 E2E_FIXTURES = frozenset({"machine", "real_keystone", "real_rule_processor"})
 """Fixtures that need root or Debian packages: the sandboxing node, Keystone and its rule processor."""
+CONTROLLER_TESTS = ("tests/cinder/", "tests/guarantees/", "tests/keystone/", "tests/pocketid/")
 
 gc.set_threshold(20_000)  # as the command `moorage` does
 settings.register_profile("settled", deadline=None, derandomize=True)
@@ -25,6 +28,13 @@ settings.load_profile(os.environ.get("MOORAGE_EXAMPLES", "settled"))
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--update-cases", action="store_true", help="rewrite want/ in the case folders")
+
+
+def pytest_asyncio_loop_factories(config, item):
+    """Run controllers on uvloop, as the operator does. The jitter plugin can delay only asyncio's own loop."""
+    if item.nodeid.startswith(CONTROLLER_TESTS) and not config.pluginmanager.has_plugin("tests.jitter"):
+        return {"uvloop": uvloop.new_event_loop}
+    return {"asyncio": asyncio.new_event_loop}
 
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` deselects

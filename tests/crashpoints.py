@@ -19,6 +19,7 @@ from contextlib import AbstractAsyncContextManager
 from typing import Any, TypeVar
 
 from aiohttp.abc import AbstractResolver
+from tests.real.prepared_apiserver import cache_source
 
 from moorage.core.addresses import Network
 from moorage.core.meta import Key
@@ -106,9 +107,10 @@ async def cached_context(
     types |= {watch.resource for controller in controllers for watch in controller.watches}
     types |= {index.resource for controller in controllers for index in controller.indices}
     groups = {controller.kind.group for controller in controllers}
+    sources = {rt: cache_source(client, rt) for rt in types}
     reflectors = {
-        rt: LazyReflector(client, rt, own_groups=groups) if is_built_in(rt.group) else Reflector(client, rt)
-        for rt in types
+        rt: LazyReflector(source, rt, own_groups=groups) if is_built_in(rt.group) else Reflector(source, rt)
+        for rt, source in sources.items()
     }
     for controller in controllers:
         for index in controller.indices:

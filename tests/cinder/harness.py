@@ -167,7 +167,7 @@ class Harness(Cloud):
 
 
 @contextlib.asynccontextmanager
-async def _with_stub(client):
+async def with_stub(client):
     async def healthy(_request):
         return web.Response()
 
@@ -177,20 +177,20 @@ async def _with_stub(client):
         yield Harness(client, stub_port=stub.port)
 
 
-async def _deploy(client):
+async def deploy(client):
     for kind in (CINDER_KIND, BACKEND_KIND, BACKUP_KIND):
         await client.create(CRDS, kind.crd())
         await established(client, kind)
     for obj in (*example("cinder/10-secrets.yaml"), *example("cinder/40-cinder.yaml")):
         await client.create({"Namespace": NAMESPACES, "Secret": SECRET, "Cinder": CINDER}[obj["kind"]], obj)
-    async with _with_stub(client) as harness:
+    async with with_stub(client) as harness:
         await harness.drive()
 
 
 @contextlib.asynccontextmanager
-async def deployed(folder, prepare=_deploy):
+async def deployed(folder, *further_steps):
     """The example's Cinder, ready and without backends."""
-    async with prepared_apiserver(folder, prepare) as client, _with_stub(client) as harness:
+    async with prepared_apiserver(folder, deploy, *further_steps) as client, with_stub(client) as harness:
         yield harness
 
 
@@ -198,9 +198,8 @@ def copies(folder, prepare):
     """Return a function that opens a new copy of the harness that `prepare` leaves."""
     numbers = itertools.count()
 
-    async def deploy_and_prepare(client):
-        await _deploy(client)
-        async with _with_stub(client) as harness:
+    async def step(client):
+        async with with_stub(client) as harness:
             await prepare(harness)
 
-    return lambda: deployed(folder / str(next(numbers)), deploy_and_prepare)
+    return lambda: deployed(folder / str(next(numbers)), step)

@@ -2,7 +2,16 @@
 
 from contextlib import asynccontextmanager
 
-from tests.cinder.harness import BACKEND_KIND, BACKUP_BACKEND, BACKUP_KIND, CINDER, CINDER_KIND, deployed, example
+from tests.cinder.harness import (
+    BACKEND_KIND,
+    BACKUP_BACKEND,
+    BACKUP_KIND,
+    CINDER,
+    CINDER_KIND,
+    deploy,
+    example,
+    with_stub,
+)
 from tests.real.certificates import Authority
 
 from moorage.core.secret_data import secret_data
@@ -11,7 +20,7 @@ from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.runtime.projection import rolled_out
 
 from .faults import Deleted, Outage, Typo, broken
-from .subject import Guarantee, Subject
+from .subject import Guarantee, PreparedSubject
 
 OPEN_RULE = "role:former"
 STORAGE_EXEMPTIONS = {
@@ -21,18 +30,21 @@ STORAGE_EXEMPTIONS = {
 }
 
 
-class OnCinder(Subject):
-    name = ""
+class OnCinder(PreparedSubject):
     deployment = ""
 
     @classmethod
+    def base_data(cls):
+        return deploy
+
+    @classmethod
     @asynccontextmanager
-    async def open(cls, folder):
-        async with deployed(folder) as harness:
-            await harness.edit(CINDER, "cinder", networkPolicy={"ingress": [{"namespaceSelector": {}}]})
-            subject = cls(harness, harness.key(cls.name))
-            await subject.populate()
-            yield subject
+    async def serve(cls, client, stubs, port):
+        async with with_stub(client) as harness:
+            yield cls(harness, harness.key(cls.name))
+
+    async def create_parent(self):
+        await self.harness.edit(CINDER, "cinder", networkPolicy={"ingress": [{"namespaceSelector": {}}]})
 
     running = ""
     """The text of the files that the pods mounted when the Deployment last finished a rollout."""

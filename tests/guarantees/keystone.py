@@ -3,7 +3,7 @@
 from contextlib import asynccontextmanager
 from copy import deepcopy
 
-from tests.keystone.clouds import open_cloud
+from tests.keystone.clouds import Cloud, base_data, stub_cloud
 from tests.keystone.external.harness import NAMESPACE
 from tests.keystone.service import federated
 
@@ -12,7 +12,7 @@ from moorage.keystone import backend, external, service
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PVCS, SECRETS
 
 from .faults import Deleted, Outage, Typo, broken
-from .subject import Guarantee, Subject
+from .subject import Guarantee, PreparedSubject
 
 CA = {"caBundleSecretRef": {"name": "ca"}}
 API_DOWN = Outage("api_down", delays=True)
@@ -21,7 +21,7 @@ LDAP_EDIT = frozenset({"mallory"})
 METADATA_URL = "https://idp.acme.test/metadata"
 
 
-class InCloud(Subject):
+class InCloud(PreparedSubject):
     """The controllers of the Keystone and of its backends run."""
 
     name = "corp"
@@ -29,12 +29,25 @@ class InCloud(Subject):
     external_spec = {}
 
     @classmethod
+    def base_data(cls):
+        return base_data(is_external=cls.is_external)
+
+    @classmethod
+    def new_stubs(cls):
+        return stub_cloud(), {}
+
+    @classmethod
     @asynccontextmanager
-    async def open(cls, folder):
-        async with open_cloud(folder, is_external=cls.is_external, **cls.external_spec) as env:
-            subject = cls(env, Key(NAMESPACE, cls.name))
-            await subject.populate()
-            yield subject
+    async def serve(cls, client, stubs, port):
+        stub, documents = stubs
+        stub.port = port
+        async with stub:
+            env = Cloud(client, stub.url, stub, is_external=cls.is_external, documents=documents)
+            yield cls(env, Key(NAMESPACE, cls.name))
+
+    async def create_parent(self):
+        if self.is_external:
+            await self.harness.add_keystone(**self.external_spec)
 
     @property
     def cloud(self):

@@ -5,9 +5,10 @@ from contextlib import asynccontextmanager
 from copy import deepcopy
 
 from tests.crashpoints import cached_context, reconcile_until_stable
+from tests.fakes.pocketid import Fake, serving
 from tests.fakes.pocketid.model import Group as ServerGroup
 from tests.pocketid.instance import harness as deployed
-from tests.pocketid.lifecycle.harness import NAMESPACE, harness
+from tests.pocketid.lifecycle.harness import NAMESPACE, Harness, prepare
 from tests.pocketid.oidcclient.features import JWK
 from tests.pocketid.oidcclient.harness import CALLBACK, DECLARED
 
@@ -17,7 +18,7 @@ from moorage.pocketid import CONTROLLERS
 from moorage.pocketid.types import api, instance, oidcclient, user, usergroup
 
 from .faults import Deleted, Outage, Typo, broken
-from .subject import Guarantee, Subject
+from .subject import Guarantee, PreparedSubject, Subject
 
 SERVER_FAULTS = (
     Typo("instanceSelector.matchLabels.server", delays=True),
@@ -28,22 +29,31 @@ DECLARED_IN_FULL = "the manifest declares everything that deletion removes"
 OLD_CALLBACK = "https://old.example.org/cb"
 
 
-class OnServer(Subject):
+class OnServer(PreparedSubject):
     """A resource of an external instance. All five controllers run."""
 
     name = "subject"
 
     @classmethod
-    @asynccontextmanager
-    async def open(cls, folder):
-        async with harness(folder, None) as env:
-            env.fake.upgrade("2.17.0")
-            labels = {"metadata": {"labels": {"server": "main"}}}
-            await env.client.patch(instance.KIND.resource, Key(NAMESPACE, "main"), labels)
+    def base_data(cls):
+        return prepare
 
-            subject = cls(env, Key(NAMESPACE, cls.name))
-            await subject.populate()
-            yield subject
+    @classmethod
+    def new_stubs(cls):
+        return Fake("2.17.0")
+
+    @classmethod
+    @asynccontextmanager
+    async def serve(cls, client, stubs, port):
+        async with serving(stubs, port) as url:
+            yield cls(Harness(client, stubs, None, url), Key(NAMESPACE, cls.name))
+
+    async def create_parent(self):
+        await self.harness.set_secret("api-key", token=self.harness.fake.api_key)
+        await self.harness.create_instance()
+
+        labels = {"metadata": {"labels": {"server": "main"}}}
+        await self.client.patch(instance.KIND.resource, Key(NAMESPACE, "main"), labels)
 
     async def create(self, **spec):
         kind = self.kind.kind.removeprefix("PocketID")

@@ -1,7 +1,13 @@
 """The adapter through which a kind joins the guarantee tests."""
 
+import atexit
+import socket
+from contextlib import asynccontextmanager
+from copy import deepcopy
 from enum import Enum
-from functools import reduce
+from functools import cache, reduce
+
+from tests.real.prepared_apiserver import prepared_apiserver
 
 from moorage.kube.errors import NotFound
 
@@ -82,6 +88,60 @@ class Subject:
                 parent[last] = value
 
         await self.client.replace(self.kind.resource, obj)
+
+
+class PreparedSubject(Subject):
+    """A subject that becomes Ready once per process. Each test gets a copy of its API server and of its stubs."""
+
+    name = ""
+
+    @classmethod
+    def base_data(cls):
+        """Return the function that writes the CRDs and other shared objects."""
+        raise NotImplementedError
+
+    @classmethod
+    def new_stubs(cls):
+        """Return the state of the remote services, which must support `deepcopy`."""
+
+    @classmethod
+    def serve(cls, client, stubs, port):
+        """Return an asynchronous context manager that serves the stubs and yields the subject."""
+        raise NotImplementedError
+
+    async def create_parent(self):
+        """Create or adjust the service that the resource belongs to."""
+
+    async def populate(self):
+        """Create the resource and the objects that it refers to."""
+        raise NotImplementedError
+
+    @classmethod
+    async def _prepare(cls, client):
+        cls._stubs = cls.new_stubs()
+        async with cls.serve(client, cls._stubs, _stub_port()) as subject:
+            await subject.create_parent()
+            await subject.populate()
+            await subject.settle()
+
+    @classmethod
+    @asynccontextmanager
+    async def open(cls, folder):
+        async with (
+            prepared_apiserver(folder, cls.base_data(), cls._prepare) as client,
+            cls.serve(client, deepcopy(cls._stubs), _stub_port()) as subject,
+        ):
+            yield subject
+
+
+@cache
+def _stub_port():
+    """Stored objects name their stub's port. A socket that is bound, but not listening, reserves it between tests."""
+    reservation = socket.socket()
+    atexit.register(reservation.close)
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reservation.bind(("127.0.0.1", 0))
+    return reservation.getsockname()[1]
 
 
 def _steps(path):

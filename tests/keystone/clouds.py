@@ -143,16 +143,21 @@ def _directory_answers(_target):
     return ProbeResult("True", "DirectoryAnswers", "bind works", user=USER)
 
 
+def stub_cloud():
+    stub = StubCloud(redirect=LOGIN_PAGE, methods=("password", "openid", "mapped"))
+    for role in ("member", "reader"):
+        stub.federated.role(role)
+    return stub
+
+
+def base_data(*, is_external):
+    """Besides those of the harness, the Secrets `ca`, `pair` and `metadata` exist."""
+    return _prepare if is_external else _prepare_keystone
+
+
 @asynccontextmanager
 async def open_cloud(folder, *, is_external, **external_spec):
-    """Besides those of the harness, the Secrets `ca`, `pair` and `metadata` exist."""
-    async with (
-        prepared_apiserver(folder, _prepare if is_external else _prepare_keystone) as client,
-        StubCloud(redirect=LOGIN_PAGE, methods=("password", "openid", "mapped")) as stub,
-    ):
-        for role in ("member", "reader"):
-            stub.federated.role(role)
-
+    async with prepared_apiserver(folder, base_data(is_external=is_external)) as client, stub_cloud() as stub:
         env = Cloud(client, stub.url, stub, is_external=is_external)
         if is_external:
             await env.add_keystone(**external_spec)

@@ -53,6 +53,7 @@ class StubKeystone:
     after: Callable[[str], None] = lambda _request: None
     host: str = "127.0.0.1"
     roles: tuple[str, ...] = ("admin",)
+    port: int = 0
 
     def __post_init__(self) -> None:
         self.federated = Federated(self.domains)
@@ -71,13 +72,17 @@ class StubKeystone:
         app.router.add_routes(self.routes())
         self._runner = web.AppRunner(app, shutdown_timeout=1)
         await self._runner.setup()
-        site = web.TCPSite(self._runner, self.host, 0)
+        site = web.TCPSite(self._runner, self.host, self.port)
         await site.start()
         self.port = int(self._runner.addresses[0][1])
         return self
 
     async def __aexit__(self, *_: type[BaseException] | BaseException | TracebackType | None) -> None:
         await self._runner.cleanup()
+
+    def __getstate__(self) -> dict[str, Any]:
+        """A copy has the same data, and can be started again."""
+        return {name: value for name, value in vars(self).items() if name != "_runner"}
 
     def routes(self) -> Iterable[web.RouteDef]:
         """Further routes, which a subclass may extend."""

@@ -8,17 +8,21 @@ tests cover TLS.
 from __future__ import annotations
 
 import atexit
+import os
 import secrets
 import shutil
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
-from tempfile import mkdtemp
+from tempfile import TemporaryDirectory, mkdtemp
 
 from aiohttp import web
+from tests.real.store_reader import StoreReader
 
 from moorage.apiserver.auth.authentication import AUTHENTICATED, User
 from moorage.apiserver.server import Server
+from moorage.core.meta import ResourceType
+from moorage.files import create_directory
 from moorage.http.server import Listener
 from moorage.kube.client import Client
 from moorage.kube.config import Connection
@@ -27,7 +31,10 @@ from moorage.kube.credentials import Fixed, bearer
 Prepare = Callable[[Client], Awaitable[None]]
 """Writes the same data for every caller, and returns once its kinds are served."""
 
-_KEPT: dict[Prepare, Path] = {}
+_KEPT: dict[tuple[Prepare, ...], Path] = {}
+_SERVERS: dict[str, Server] = {}
+"""The running servers of `api_server`, by URL."""
+_TMPFS = Path("/dev/shm")
 _ADMIN = User("moorage-admin", ("system:masters", AUTHENTICATED))
 """The user in the server's own kubeconfig."""
 
@@ -53,28 +60,58 @@ async def plain_http_connection(server: Server) -> AsyncIterator[Connection]:
 
 
 @asynccontextmanager
-async def api_server(folder: Path) -> AsyncIterator[Client]:
-    """A server on `<folder>/data`."""
-    server = Server(folder / "data")
+async def api_server(folder: Path, data: Path | None = None) -> AsyncIterator[Client]:
+    """A server that writes `<folder>/kubeconfig`. By default, its data is in `<folder>/data`."""
+    server = Server(data or folder / "data")
     await server.start()
     try:
         server.kubeconfig(folder / "kubeconfig")
         async with plain_http_connection(server) as connection, Client(connection) as client:
-            yield client
+            _SERVERS[connection.server] = server
+            try:
+                yield client
+            finally:
+                del _SERVERS[connection.server]
     finally:
         await server.stop()
 
 
-@asynccontextmanager
-async def prepared_apiserver(folder: Path, prepare: Prepare) -> AsyncIterator[Client]:
-    """A server that starts with the data that `prepare` writes."""
-    if prepare not in _KEPT:
+def cache_source(client: Client, resource: ResourceType) -> Client | StoreReader:
+    """Return the cheapest source for a reflector of this type."""
+    server = _SERVERS.get(client.connection.server)
+    served = server and server.api.registry.find(resource.group, resource.version, resource.plural)
+    return StoreReader(client, server, served) if served else client
+
+
+def _memory_folder() -> TemporaryDirectory[str]:
+    """A folder in which the store's commits wait for no disk, unless tmpfs is as small as in a container."""
+    has_room = os.access(_TMPFS, os.W_OK) and shutil.disk_usage(_TMPFS).free > 2**30
+    return TemporaryDirectory(prefix="moorage-test-", dir=_TMPFS if has_room else None)
+
+
+def _copy_data(source: Path, folder: Path) -> Path:
+    unneeded = shutil.ignore_patterns("store.reserve")  # space reserved for a full disk; it is recreated
+    return shutil.copytree(source / "data", folder / "data", ignore=unneeded)
+
+
+async def _prepared(steps: tuple[Prepare, ...]) -> Path:
+    if steps not in _KEPT:
         kept = Path(mkdtemp(prefix="prepared-apiserver-"))
         atexit.register(shutil.rmtree, kept, ignore_errors=True)
+        if earlier := steps[:-1]:
+            _copy_data(await _prepared(earlier), kept)
+
         async with api_server(kept) as client:
-            await prepare(client)
-        _KEPT[prepare] = kept
-    unneeded = shutil.ignore_patterns("store.reserve")  # space reserved for a full disk; it is recreated
-    shutil.copytree(_KEPT[prepare] / "data", folder / "data", ignore=unneeded)
-    async with api_server(folder) as client:
-        yield client
+            await steps[-1](client)
+        _KEPT[steps] = kept
+    return _KEPT[steps]
+
+
+@asynccontextmanager
+async def prepared_apiserver(folder: Path, *steps: Prepare) -> AsyncIterator[Client]:
+    """A server that starts with the data that the steps write, one after the other."""
+    prepared = await _prepared(steps)
+    create_directory(folder, 0o700)
+    with _memory_folder() as memory:
+        async with api_server(folder, _copy_data(prepared, Path(memory))) as client:
+            yield client

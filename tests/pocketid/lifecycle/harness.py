@@ -137,7 +137,7 @@ def ready_message(obj: JsonObject | None) -> str:
 async def harness(folder: Path, controller: ControllerSpec[Any, Any]) -> AsyncIterator[Harness]:
     """Yield a harness with a Ready instance in the objects' namespace."""
     fake = Fake()
-    async with prepared_apiserver(folder, _prepare) as client, serving(fake) as url:
+    async with prepared_apiserver(folder, prepare) as client, serving(fake) as url:
         created = Harness(client, fake, controller, url)
         await created.set_secret("api-key", token=API_KEY)
         await created.create_instance()
@@ -167,6 +167,6 @@ async def tenant_harness(folder: Path, controller: ControllerSpec[Any, Any]) -> 
         yield created
 
 
-async def _prepare(client: Client) -> None:
+async def prepare(client: Client) -> None:
     await install_crds(client, KINDS)
     await create_namespace(client, NAMESPACE)
