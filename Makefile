@@ -9,7 +9,7 @@ PYTHON ?= $(firstword $(wildcard /usr/bin/python3.1[1234]) $(shell command -v py
 JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
 export PYTHONDONTWRITEBYTECODE :=
-PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile
+PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile $(if $(DURATIONS),--durations=$(DURATIONS))
 LOCAL := not e2e and not conformance and not soak and not acceptance
 # Folders in which most tests start a server or a subprocess.
 NOT_UNIT := cli compatibility conformance delegation/integrations docs e2e export real
@@ -42,7 +42,7 @@ DEMO_PACKAGES_federation = $(PODS) apache2-bin chromium $(JAVA)
 DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo unit coverage format dist test e2e installed conformance contract acceptance record cluster images soak pythons check bench docs generate cases lock clean debian
+.PHONY: help demo unit coverage format dist test e2e installed conformance servers contract acceptance record cluster images soak pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -56,12 +56,12 @@ else
 endif
 
 unit: .venv/.ready  ## run the quick, synchronous part of `make test`
-	@$(PYTEST) -m "$(LOCAL) and not asyncio and not integration" $(NOT_UNIT:%=--ignore=tests/%) $(or $(TESTS),tests)
+	@$(PYTEST) -m "$(LOCAL) and not asyncio and not integration$(if $(TESTS),, and not slow)" $(NOT_UNIT:%=--ignore=tests/%) $(or $(TESTS),tests)
 
-test: .venv/.ready  ## run the tests that need no root and no external server (TESTS=PATH selects some)
-	@$(PYTEST) -m "$(LOCAL)" $(or $(TESTS),tests)
+test: .venv/.ready  ## run the tests that need no root and no external server (SLOW=1 or TESTS=PATH includes the slow ones)
+	@$(PYTEST) -m "$(LOCAL)$(if $(SLOW)$(TESTS),, and not slow)" $(or $(TESTS),tests)
 
-coverage: .venv/.ready  ## run `make test` with branch coverage, and write a report to htmlcov/
+coverage: .venv/.ready  ## run `make test SLOW=1` with branch coverage, and write a report to htmlcov/
 	@$(PYTEST) -m "$(LOCAL)" --cov=moorage --cov=moorage_auth --cov-branch --cov-report=html $(or $(TESTS),tests)
 	@echo "lines and branches covered: $$($(PY) -m coverage report --format=total --precision=1)%"
 
@@ -79,6 +79,12 @@ conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA 
 	@$(PY) tools/conformance.py
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m "conformance and not record and not soak and not acceptance" $(or $(TESTS),tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema)
+
+servers: .venv/.ready  ## run e2e, installed and conformance in one session, which is faster than one after the other
+	@$(APT) $(TEST_SERVERS) python3-venv jq lua5.1 $(JAVA)
+	@$(PY) tools/conformance.py
+	@$(PY) tools/keycloak.py
+	@$(PYTEST) -m "(e2e or conformance) and not record and not soak and not acceptance" $(or $(TESTS),--with-installed tests)
 
 contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (environment: POCKETID_URL, POCKETID_API_KEY_FILE)
 	@echo "These tests create and delete users, groups, clients and APIs on the server at POCKETID_URL."

@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import os
+from pathlib import Path
 
 import pytest
 import uvloop
@@ -28,6 +29,13 @@ settings.load_profile(os.environ.get("MOORAGE_EXAMPLES", "settled"))
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--update-cases", action="store_true", help="rewrite want/ in the case folders")
+    parser.addoption("--with-installed", action="store_true", help="collect tests/installed without naming it")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    if collection_path == Path(__file__).with_name("installed") and not config.getoption("--with-installed"):
+        return True
+    return None
 
 
 def pytest_asyncio_loop_factories(config, item):

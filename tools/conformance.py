@@ -114,9 +114,9 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "actionlint": CondaPackages("actionlint", "1.7", ("actionlint=1.7",)),
     "rabbitmq": CondaPackages("rabbitmq", "4.2.5", ("rabbitmq-server=4.2.5",)),
     "python": CondaPackages("python", "3.14.8", ("python=3.14.8",)),
-    # SPIRE's SQLite driver needs cgo. OPA has the same flags, so that both share compiled packages.
+    # SPIRE's SQLite driver needs cgo.
     "spire": GoModule("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
-    "opa": GoModule("opa", "1.22.3", {"opa": "github.com/open-policy-agent/opa"}, UNOPTIMIZED, cgo=True),
+    "opa": CondaPackages("opa", "1.17.0", ("opa=1.17.0",)),
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
     "gophercloud": _own_program("gophercloud-client"),

@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: make check test
+      - run: make check test SLOW=1
 
   newest-dependencies:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -35,7 +35,7 @@ jobs:
         run: pipx run pip-audit --disable-pip --requirement locks/image.txt
       - name: Test with the newest allowed dependencies
         if: ${{ !cancelled() }}
-        run: make lock UPGRADE=1 && make test
+        run: make lock UPGRADE=1 && make test SLOW=1
 
   release:
     if: github.event_name == 'push' && github.ref_type == 'tag'

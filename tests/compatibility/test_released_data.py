@@ -24,8 +24,11 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
 
+RECORDED = (*RELEASES, *(f"{release}-backup" for release in RELEASES[1:]))  # 0.1.0 had no backups
+SERVED_IN_CI = (RELEASES[0], RELEASES[-1])
 
-@pytest.fixture(params=[*RELEASES, *(f"{release}-backup" for release in RELEASES[1:])])  # 0.1.0 had no backups
+
+@pytest.fixture(params=RECORDED)
 def data(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     release, _, backup = request.param.partition("-")
     unpack(f"data-{release}.tar.xz", tmp_path)
@@ -73,6 +76,11 @@ def _up(data: Path) -> Iterator[None]:
 
 @pytest.mark.e2e
 @pytest.mark.usefixtures("_up")
+@pytest.mark.parametrize(
+    "data",
+    [name if name in SERVED_IN_CI else pytest.param(name, marks=pytest.mark.acceptance) for name in RECORDED],
+    indirect=True,
+)
 async def test_keystone_serves_its_old_database(expected: JsonObject) -> None:
     async def project_found() -> bool:
         try:

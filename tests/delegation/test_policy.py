@@ -62,7 +62,7 @@ CASES = {
 def opa_url(tmp_path_factory):
     port, rego = free_port(), files("moorage.delegation.policy") / "delegation.rego"
     argv = [
-        built(CACHE / "opa-1.22.3/bin/opa"),
+        built(CACHE / "opa-1.17.0/bin/opa"),
         "run",
         "--server",
         f"--addr=127.0.0.1:{port}",

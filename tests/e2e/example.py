@@ -29,10 +29,11 @@ NO_SCHEDULED_WORK: JsonObject = {
 }
 """Keystone spec overrides that keep scheduled work from starting while a test counts writes or Jobs."""
 QUICK: JsonObject = NO_SCHEDULED_WORK | {
+    "deployment": {"replicas": 1, "preStopSleepSeconds": 1},
     "uwsgi": {"processes": 1},
     "extraConfig": {"identity": {"password_hash_rounds": "4"}},
 }
-"""Keystone spec overrides for speed: one worker per pod and cheap password hashing."""
+"""Keystone spec overrides for speed: one pod that stops soon, one worker and cheap password hashing."""
 
 
 def manifests(directory: Directory, namespace: str = "openstack") -> list[JsonObject]:

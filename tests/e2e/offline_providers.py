@@ -24,7 +24,7 @@ def documents() -> list[JsonObject]:
     found = [doc for file in sorted(EXAMPLE.glob("*.yaml")) for doc in yaml.safe_load_all(file.read_text())]
     for doc in found:
         if doc["kind"] == "Keystone":
-            doc["spec"] |= QUICK
+            doc["spec"] |= QUICK | {"deployment": doc["spec"]["deployment"]}  # rollouts need the default time to drain
     return found
 
 

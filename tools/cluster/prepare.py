@@ -1,7 +1,8 @@
 """Build the images of the test cluster without a registry, and export them to $CLUSTER_HOME/images.
 
 Besides the images of `make images`, the tests need a pause image, the operators of earlier releases, and a
-Cinder image whose NFS client is a stand-in. With LDAP=1, only the oldest and the current operator and Keystone are built.
+Cinder image whose NFS client is a stand-in. With LDAP=1, only Keystone and the operators of the latest release and of
+this checkout are built.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from moorage.node.images.sources import debian_sources
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:bookworm"
-RELEASES = ("b078949", "1aa9512", "c38b39f")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6")
 
 
 def build_base(builder: Builder) -> None:
@@ -82,7 +83,7 @@ def main() -> None:
     subprocess.run([*make, f"REGISTRY={REGISTRY}", f"BASE={BASE}", f"BUILD_FLAGS={flags}"], check=True)
 
     print("building the images that only the tests use", flush=True)
-    old_operators = [release_image(release) for release in (RELEASES[:1] if os.environ.get("LDAP") else RELEASES)]
+    old_operators = [release_image(release) for release in (RELEASES[-1:] if os.environ.get("LDAP") else RELEASES)]
     for image in old_operators:
         builder.build(image)
     tags = [builder.tag(image) for image in (*(images()[name] for name in names), *old_operators)]

@@ -1,12 +1,13 @@
 #!/bin/bash
 # `make cluster`: install the tools, build the images, start a one-node cluster, run tests/cluster and stop it again.
 # With CLUSTER_KUBECONFIG, the images are pushed to REGISTRY and the tests run on that cluster instead.
-# With LDAP=1, only the images and tests of Keystone with LDAP are included.
+# With LDAP=1, only the images and tests of Keystone with LDAP, and of the upgrade from the latest release, are included.
+# With BUILD_ONLY=1, it stops after the images.
 . "$(dirname "$0")/common.sh"
 cd "$HERE/../.."
 tests=(tests/cluster)
-[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py -k "not revocations")
-pytest=(.venv/bin/python -m pytest --verbose --verbose --durations=10 -m "not acceptance" "${@:-${tests[@]}}")
+[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py -k "test_keystone.py or latest")
+pytest=(.venv/bin/python -m pytest --verbose --verbose --durations="${DURATIONS:-10}" -m "not acceptance" "${@:-${tests[@]}}")
 
 [ "$(id -u)" = 0 ] || fail "make cluster must run as root"
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
@@ -38,6 +39,7 @@ fi
 
 echo "== images ($SECONDS s)"
 "$HERE/images.sh"
+[ -z "${BUILD_ONLY:-}" ] || exit 0
 
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
   echo "== tests ($SECONDS s)"

@@ -30,8 +30,7 @@ def on_server(database: Database, directory: Directory, replicas: int) -> list[J
         "engine": database.engine, "host": "127.0.0.1", "port": database.port, "database": NAME,
         "secretRef": {"name": DB_SECRET},
     }  # fmt: skip
-    spec["deployment"] = {"replicas": replicas}
-    spec |= example.QUICK
+    spec |= example.QUICK | {"deployment": {"replicas": replicas}}  # rollouts need the default time to drain
     spec["networkPolicy"] = {"ingress": [{"namespaceSelector": {"matchLabels": {"clients": "yes"}}}]}
     found.insert(1, credentials(database.password))
     return found

@@ -6,7 +6,9 @@ The tests share one machine and one backend, and each restores their state.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
+import sqlite3
 import subprocess
 import sys
 from collections import Counter
@@ -32,6 +34,7 @@ from tests.e2e.one_machine.leak_checks import (
     secrets,
 )  # fmt: skip
 from tests.e2e.one_machine.machine import Machine
+from tests.e2e.one_machine.single_requests import writer
 from tests.real.kubectl import MACHINE, Kubectl
 from tests.real.process import TICK
 
@@ -116,6 +119,17 @@ async def test_declared_roles_are_granted_and_only_those_are_revoked(attached: C
     await attached.ready(example.BACKEND)
     assert (await has_role("professor"), await has_role("fry")) == (False, True)
     assert await attached.revision() == revision
+
+
+async def test_a_write_waits_for_another_writer(moorage_up, attached):
+    write = await writer(attached)
+    (file,) = moorage_up.data.rglob("keystone.sqlite")
+    with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as other:
+        other.execute("BEGIN IMMEDIATE")
+        request = asyncio.create_task(write())
+        await asyncio.wait([request], timeout=1.5)  # without the lock, it would have failed by now
+        assert not request.done(), request.result()
+    assert await request == ""
 
 
 @pytest.mark.case("P1", "B09")

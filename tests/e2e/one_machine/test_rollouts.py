@@ -5,15 +5,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import itertools
-import sqlite3
-import uuid
 
-import aiohttp
 import pytest
 from tests.e2e.cloud import BACKEND, KEYSTONE, holds
 from tests.e2e.databases.support import continuous_logins
 from tests.e2e.federation.background_requests import repeating
 from tests.e2e.offline_providers import backend, containers, documents, saml, wait_until_projected
+from tests.e2e.one_machine.single_requests import failure, writer
 
 from moorage.app.waiting import until
 from moorage.kube import resources
@@ -57,33 +55,6 @@ async def keystone(api):
     await api.apply(found)
     await api.until(KEYSTONE, "keystone", holds("Ready"))
     return api
-
-
-async def failure(method, url, **options):
-    """Send a request on a connection of its own. Return "" if it succeeds."""
-    try:
-        async with aiohttp.ClientSession() as session, session.request(method, url, **options) as response:
-            await response.read()
-            return "" if response.status == 200 else f"{method} {url}: {response.status}"
-    except aiohttp.ClientError as error:
-        return f"{method} {url}: {error!r}"
-
-
-async def writer(api):
-    """Return a function that updates a region, which Keystone does by reading and then writing in one transaction."""
-    url, headers = f"{await api.url()}/regions/RegionOne", {"X-Auth-Token": (await api.administrator()).token}
-    return lambda: failure("PATCH", url, headers=headers, json={"region": {"description": uuid.uuid4().hex}})
-
-
-async def test_a_write_waits_for_another_writer(moorage_up, keystone):
-    write = await writer(keystone)
-    (file,) = moorage_up.data.rglob("keystone.sqlite")
-    with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as other:
-        other.execute("BEGIN IMMEDIATE")
-        request = asyncio.create_task(write())
-        await asyncio.wait([request], timeout=1.5)  # without the lock, it would have failed by now
-        assert not request.done(), request.result()
-    assert await request == ""
 
 
 @pytest.mark.acceptance
