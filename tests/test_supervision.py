@@ -79,6 +79,7 @@ def starts_a_bare_task(node):
     return ast.unparse(node.value) == "asyncio" or "loop" in ast.unparse(node.value)
 
 
+@pytest.mark.slow
 def test_no_other_module_starts_a_bare_task():
     found = {
         str(path.relative_to(SOURCE))

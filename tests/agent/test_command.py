@@ -117,6 +117,7 @@ async def test_an_interrupt_is_not_repeated_on_a_terminal(url, token_file):
         os.close(terminal)
 
 
+@pytest.mark.slow
 async def test_github_issues_a_new_token_for_each_login(run, tmp_path):
     """The mock follows "Methods for requesting the OIDC token" in GitHub's OpenID Connect reference."""
     issuer = Issuer(subject="repo:octo/app:environment:prod", algorithm="RS256", **REPOSITORY)

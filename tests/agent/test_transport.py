@@ -101,6 +101,7 @@ async def test_a_proxy_gets_only_tunnels(cloud, run, cluster, token_file):
     assert "hunter2" not in blocked.log
 
 
+@pytest.mark.slow
 async def test_large_requests_and_many_logins_stay_under_30_mib(cloud, start_sidecar):
     sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
 

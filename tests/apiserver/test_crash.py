@@ -15,6 +15,8 @@ from tests.apiserver.conftest import CONFIG_MAPS, Client, config_map, limit_page
 
 from moorage.apiserver import Server
 
+pytestmark = pytest.mark.slow
+
 SERVE = """
 import asyncio, sys
 from pathlib import Path

@@ -13,7 +13,7 @@ import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, CRDS, MERGE, NAMESPACED, Client, config_map, crd
 
 KUBECTL = shutil.which("kubectl")
-pytestmark = pytest.mark.skipif(KUBECTL is None, reason="kubectl is not on this machine")
+pytestmark = [pytest.mark.skipif(KUBECTL is None, reason="kubectl is not on this machine"), pytest.mark.slow]
 
 DEPLOYMENT = {
     "apiVersion": "apps/v1",

@@ -45,6 +45,7 @@ def as_yaml(name: str) -> bytes:
     return f"apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\ndata:\n{data}".encode()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["create", "yaml", "apply", "patch", "read"])
 async def test_large_request_does_not_block_small_ones(client: Client, way: str) -> None:
     """A blocked event loop would stall health checks, leases and probes for seconds."""
@@ -67,6 +68,7 @@ async def test_large_request_does_not_block_small_ones(client: Client, way: str)
     assert part < 0.9, "none of them waited for the end of the large one"
 
 
+@pytest.mark.slow
 async def test_oversized_request_does_not_block_small_ones(client: Client) -> None:
     """The stored size is known only after the body has been parsed and validated."""
     data = "".join(f"  key-{number}: {'v' * 60}\n" for number in range(FIELDS))

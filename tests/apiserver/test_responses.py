@@ -195,6 +195,7 @@ async def test_free_form_fields_are_not_pruned(client: Client) -> None:
     assert stored["spec"]["versions"][0]["schema"]["openAPIV3Schema"] == schema
 
 
+@pytest.mark.slow
 async def test_null_in_a_string_map_becomes_an_empty_string(client: Client) -> None:
     """Go's JSON decoder does the same."""
     result = await client.create(CONFIG_MAPS, {**config_map("a"), "data": {"k": None}})

@@ -44,6 +44,7 @@ async def staggered_writes(watch_cache: WatchCache, count: int) -> list[asyncio.
     return writers
 
 
+@pytest.mark.slow
 async def test_slow_sync_batches_staggered_writes(watch_cache: WatchCache) -> None:
     watch_cache.store._took.extend([1.0] * 16)
     watch_cache.store._quickest = 1.0

@@ -16,6 +16,8 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.storage.watch_cache import Stale, WatchCache
 
+pytestmark = pytest.mark.slow
+
 STORAGE = "things"
 KEYS = st.sampled_from([f"{space}/{name}" for space in ("m", "n") for name in ("a", "b", "c")])
 

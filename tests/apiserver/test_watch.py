@@ -27,6 +27,7 @@ async def test_watch_from_a_list_revision_gets_later_changes(client: Client) -> 
     assert versions == sorted(versions)
 
 
+@pytest.mark.slow
 async def test_no_gap_between_history_and_live_events(client: Client) -> None:
     since = (await client.request("GET", CONFIG_MAPS)).body["metadata"]["resourceVersion"]
     total = 300
@@ -75,6 +76,7 @@ async def test_watch_ends_when_its_crd_is_deleted(client: Client) -> None:
         other.close()
 
 
+@pytest.mark.slow
 async def test_slow_watcher_is_disconnected_with_410(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watcher_module, "_MOST_EVENTS", 5)
     since = (await client.request("GET", CONFIG_MAPS)).body["metadata"]["resourceVersion"]

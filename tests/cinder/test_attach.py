@@ -32,6 +32,7 @@ async def mounted(harness, name):
     return (await harness.get(BACKEND, name))["status"]["volumeService"]["projectionSecret"]
 
 
+@pytest.mark.slow
 async def test_a_cinder_without_backends_is_ready(harness):
     assert (await harness.condition(CINDER, "cinder", "Ready"))[:2] == ("True", "AllReady")
     assert (await harness.condition(CINDER, "cinder", "BackendsReady"))[:2] == ("True", "NoBackends")
@@ -86,6 +87,7 @@ async def test_an_rbd_service_starts_on_the_scripts_of_an_earlier_operator(harne
     assert command[0] == "cinder-volume"
 
 
+@pytest.mark.slow
 async def test_editing_one_backend_writes_one_deployment(harness):
     for name in ("nfs-a", "nfs-a-b", "nfs-c"):
         await harness.attach(name, nfs={"path": f"/{name}"})
@@ -149,6 +151,7 @@ async def test_a_backend_waits_for_an_external_secret(harness):
     assert message == "waiting for the RBD key Secret to carry the userKey data key"
 
 
+@pytest.mark.slow
 async def test_rotations_keep_the_current_secret_and_three_others(harness):
     await harness.attach("rbd-a", "rbd")
     history = []
@@ -163,6 +166,7 @@ async def test_rotations_keep_the_current_secret_and_three_others(harness):
     )
 
 
+@pytest.mark.slow
 async def test_losing_the_key_stops_the_service_until_it_is_back(harness):
     await harness.store_key()
     await harness.attach("rbd-a", "rbd")
@@ -219,6 +223,7 @@ async def test_shared_storage_and_misspelt_options_are_warned_about(harness):
     assert {"SharedBackendStorage", "UnknownBackendOption"} <= set(harness.reasons())
 
 
+@pytest.mark.slow
 async def test_the_backup_pod_gets_each_keyring_and_rolls_only_with_a_key(harness):
     await harness.store_key(cephx_key(1), "ceph-backup")
     await harness.store_key(cephx_key(2))

@@ -185,5 +185,6 @@ async def about_to_replace_the_target(harness):
     await add_target(harness, "pool", "RBD")
 
 
+@pytest.mark.slow
 async def test_a_crash_while_the_target_is_replaced_converges(tmp_path):
     assert await every_crash_point(copies(tmp_path, about_to_replace_the_target), Harness.drive, Harness.state) >= 4

@@ -136,6 +136,7 @@ def test_options_for_classic_queues_are_respected(options):
     assert queues.choose(KIND.parse(manifest(extraConfig={RABBIT: options})).spec, None) == "Classic"
 
 
+@pytest.mark.slow
 async def test_an_existing_cinder_keeps_classic_queues_until_told(harness):
     assert await uses_quorum(harness)
     for name in ("cinder", "cinder-scheduler"):  # as an earlier operator left them
@@ -176,6 +177,7 @@ async def test_the_network_policy_opens_the_ports_of_urls(harness):
     assert {5999, 9001, 9311} <= {item["port"] for item in rule["ports"]}
 
 
+@pytest.mark.slow
 async def test_pods_move_to_the_galera_primary_after_the_database_check(harness):
     async def connection():
         return secret_data(await harness.get(SECRET, "galera-db-connection"))["connection"]

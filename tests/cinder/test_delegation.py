@@ -36,6 +36,7 @@ async def pod_spec(harness, name="cinder"):
     return (await harness.get(DEPLOYMENT, name))["spec"]["template"]["spec"]
 
 
+@pytest.mark.slow
 async def test_one_field_turns_the_filter_on_and_off(harness):
     before = await pod_spec(harness)
     authtoken = read_ini((await api_files(harness))["cinder.conf"])["keystone_authtoken"]
@@ -95,6 +96,7 @@ def test_paste_file_without_auth_token_fails_the_check(tmp_path):
         install_filter.main(str(tmp_path / "cinder.conf"), tmp_path / "output")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_recipe_copies_every_module_of_the_filter(tmp_path):
     recipe = load(ROOT / "src" / RECIPE)

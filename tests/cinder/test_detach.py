@@ -9,6 +9,8 @@ from moorage.core.meta import Key
 from moorage.kube.resources import NAMESPACES
 from moorage.openstack.kinds import DEPLOYMENT, JOB, POD, SECRET
 
+pytestmark = pytest.mark.slow
+
 REMOVAL, VOLUME = "cinder-nfs-a-service-remove", "cinder-volume-nfs-a"
 ANNOTATION = "cobaltcore.c5c3.io/last-service-remove-nfs-a-job-uid"
 

@@ -45,6 +45,7 @@ async def test_other_storage_emits_a_warning_unless_the_backend_is_empty(harness
     assert (await harness.condition(BACKEND, "one", "Ready"))[0] == "True"
 
 
+@pytest.mark.slow
 async def test_an_unreadable_backend_option_keeps_the_pod_but_not_an_old_key(harness):
     await harness.attach("one", "rbd", extraOptions={"rbd_store_chunk_size": "8"})
     await harness.drive()

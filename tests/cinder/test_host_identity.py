@@ -12,6 +12,8 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.openstack.kinds import DEPLOYMENT, JOB, POD
 
+pytestmark = pytest.mark.slow
+
 NODE = ResourceType("", "v1", "Node", "nodes", namespaced=False)
 VOLUME = "cinder-volume-nfs-a"
 SERVICES = {VOLUME: (BACKEND, "nfs-a", "ServiceUp"), "cinder-backup": (CINDER, "cinder", "BackupReady")}

@@ -11,6 +11,8 @@ from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 
+pytestmark = pytest.mark.slow
+
 VOLUME, CHECK = "cinder-volume-rbd-a", "cinder-volume-rbd-a-key-check"
 BACKUP_CHECK = "cinder-backup-key-check"
 REJECTED = "Ceph rejects the key of client.cinder"

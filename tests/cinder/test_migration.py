@@ -47,6 +47,7 @@ def test_a_list_without_the_backends_types_gets_a_warning(listed, warned):
     assert bool(list(migration_warnings(listed, example("cinder-backends/nfs.yaml") * 2))) == warned
 
 
+@pytest.mark.slow
 async def test_only_the_listed_types_are_shared(harness):
     await allow(harness, "RBD")
     assert set(await shared(harness)) == {
@@ -62,6 +63,7 @@ async def test_only_the_listed_types_are_shared(harness):
     assert "MigrationDisabled" not in harness.reasons()
 
 
+@pytest.mark.slow
 async def test_a_backend_reports_a_config_path_that_every_pod_has(harness):
     await allow(harness, "RBD")
     [service] = (await pod(harness, "slow"))["containers"]
@@ -69,6 +71,7 @@ async def test_a_backend_reports_a_config_path_that_every_pod_has(harness):
     assert cephx_key(1) in (await shared(harness))["slow.backend.conf"]
 
 
+@pytest.mark.slow
 async def test_editing_attaching_and_detaching_restart_no_other_backend(harness):
     await allow(harness, "NFS", "RBD")
     await harness.store_key(cephx_key(7), "slow")
@@ -87,6 +90,7 @@ async def test_editing_attaching_and_detaching_restart_no_other_backend(harness)
     assert cephx_key(7) not in str(await shared(harness))
 
 
+@pytest.mark.slow
 async def test_two_keys_for_one_file_are_reported(harness):
     await harness.attach("twin", "rbd", rbd={"user": "fast", "monitors": ["far"], "keySecretRef": {"name": "slow"}})
     await allow(harness, "RBD")

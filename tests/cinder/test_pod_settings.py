@@ -85,6 +85,7 @@ def test_bad_settings_are_refused(spec, path):
     assert error.path.endswith(path)
 
 
+@pytest.mark.slow
 async def test_vertical_autoscalers_follow_the_deployments(tmp_path):
     async with deployed(tmp_path) as harness:
         await harness.attach("nfs-a")

@@ -14,6 +14,8 @@ from moorage.openstack import releases
 from moorage.openstack.external.kinds import RABBITMQ
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, SECRET
 
+pytestmark = pytest.mark.slow
+
 NEXT = {"openStackRelease": "2027.1", "image": {"tag": "30.0.0"}}
 
 

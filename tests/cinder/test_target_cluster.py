@@ -41,6 +41,8 @@ from moorage.openstack.kinds import DEPLOYMENT, OWNED, POD, SECRET
 from moorage.runtime.clusters.placement import CLUSTERS_NAMESPACE
 from moorage.runtime.tasks import background
 
+pytestmark = pytest.mark.slow
+
 EXAMPLES = Path(__file__).parents[2] / "examples"
 KEY, RBD = Key(NAMESPACE, "cinder"), Key(NAMESPACE, "rbd-a")
 VOLUME = Key(NAMESPACE, names.volume_deployment(KEY.name, RBD.name))

@@ -15,6 +15,8 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.openstack.database import volume_claim
 
+pytestmark = pytest.mark.slow
+
 BACKENDS = KINDS[1].resource
 
 

@@ -120,6 +120,7 @@ def test_explain_shows_the_rules_of_a_field(moorage):
     assert "must be 1" in moorage("explain", "Cinder.spec.volume.deployment.replicas").stdout
 
 
+@pytest.mark.slow
 def test_status_shows_the_cause_or_the_figures_of_each_backend(moorage, where):
     rows = {line.split()[2]: line.split(None, 6)[3:] for line in moorage("status", *where).stdout.splitlines()}
     shown = {name: (rows[name][0], *rows[name][2:]) for name in BACKENDS}
@@ -145,6 +146,7 @@ def test_tree_shows_backends_under_their_cinder_with_their_own_objects(moorage, 
     assert "CinderBackend down  CephPoolNotFound" in moorage("tree", "Cinder", "cinder", *where).stdout
 
 
+@pytest.mark.slow
 def test_wait_tells_ready_from_up(moorage, where):
     assert moorage("wait", "CinderBackend", "down", *where).returncode == 0
     assert moorage("wait", "CinderBackend", "healthy", "--for", "ServiceUp", *where).returncode == 0

@@ -4,6 +4,8 @@ import pytest
 import yaml
 from tests.cli.harness import condition, declare, status_without_reader
 
+pytestmark = pytest.mark.slow
+
 NAMES = [f"piped-{number}" for number in range(6)]
 SECRETS = [{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}} for name in NAMES]
 

@@ -25,6 +25,8 @@ from moorage.kube.resources import PODS
 from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods.orphans import live_runs
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def data(tmp_path, moorage):

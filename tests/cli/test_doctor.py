@@ -14,6 +14,8 @@ from tests.real.process import Command, running
 
 from moorage.app import prerequisites
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def bare(tmp_path):

@@ -53,6 +53,7 @@ def run_with_output(command, output):
     return subprocess.run(argv, stdout=output, stderr=subprocess.PIPE, env=env, text=True, check=False, timeout=60)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["crds", "version"])
 def test_a_closed_pipe_is_no_error(command):
     reader, writer = os.pipe()

@@ -58,6 +58,7 @@ def kubeconfig(served):
     return served.kubeconfig
 
 
+@pytest.mark.slow
 def test_a_cluster_gives_the_public_endpoints(moorage, kubeconfig):
     done = moorage("keystone", "credentials", "-n", "public", "--kubeconfig", kubeconfig)
     found = yaml.safe_load(done.stdout)["clouds"]["moorage"]
@@ -88,6 +89,7 @@ def shell(kubeconfig, tmp_path):
     return run
 
 
+@pytest.mark.slow
 def test_documented_commands_keep_the_readers_clouds(shell, tmp_path):
     own = tmp_path / "work/clouds.yaml"
     own.write_text("clouds: {staging: {}}")
@@ -104,6 +106,7 @@ def test_documented_commands_keep_the_readers_clouds(shell, tmp_path):
     assert yaml.safe_load(saved)["clouds"]["moorage"]["auth"]["password"] == PASSWORD
 
 
+@pytest.mark.slow
 def test_out_does_not_hide_the_clouds_in_the_home(shell, tmp_path):
     done = shell("moorage keystone credentials -n public --out clouds.yaml")
 

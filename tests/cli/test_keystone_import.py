@@ -104,6 +104,7 @@ OPTIONS = st.tuples(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(OPTIONS)
 def test_any_options_survive_the_round_trip(groups):

@@ -59,6 +59,7 @@ def test_logs(moorage, served, words, code, output):
     assert (done.returncode, done.stdout) == (code, output), done.stderr
 
 
+@pytest.mark.slow
 def test_follow_includes_a_new_pod(served, owners):
     owner = {**owners["Cinder"], "metadata": {"name": "second", "namespace": "openstack"}}
     owner = call(served, lambda client: client.create(TYPES["Cinder"], owner))
@@ -73,6 +74,7 @@ def test_follow_includes_a_new_pod(served, owners):
             child.terminate()
 
 
+@pytest.mark.slow
 def test_follow_stops_when_its_reader_has_gone(served, owners):
     owner = {**owners["Cinder"], "metadata": {"name": "unread", "namespace": "openstack"}}
     owner = call(served, lambda client: client.create(TYPES["Cinder"], owner))

@@ -134,6 +134,7 @@ def listens_after_start(run):
     return listens
 
 
+@pytest.mark.slow
 def test_a_restart_keeps_its_ports_and_notifies_systemd(listens_after_start):
     port = unused_port()
     assert listens_after_start(port, "--publish", f"default/web={port}")
@@ -145,6 +146,7 @@ def test_a_restart_keeps_its_ports_and_notifies_systemd(listens_after_start):
         assert manager.recv(64) == b"READY=1"
 
 
+@pytest.mark.slow
 def test_no_publish_forgets_the_ports(listens_after_start, tmp_path):
     port = unused_port()
     data = tmp_path / "data"

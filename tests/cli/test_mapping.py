@@ -158,6 +158,7 @@ def test_control_characters_in_claims_are_escaped(moorage: Run, valid_backend: P
     assert "\x1b" not in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.case("K14")
 def test_exponential_regex_times_out_and_is_named(moorage: Run) -> None:
     """Keystone itself would keep matching until the request times out."""

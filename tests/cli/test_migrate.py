@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 
+import pytest
 import yaml
 from tests.cli.conftest import EXAMPLE
 
@@ -13,6 +14,8 @@ from moorage.keystone.types.backend import ADOPT, KIND
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
+
+pytestmark = pytest.mark.slow
 
 BACKEND = yaml.safe_load((EXAMPLE / "30-backend.yaml").read_text())
 PLANES = ResourceType(KIND.group, "v1alpha1", "ControlPlane", "controlplanes")

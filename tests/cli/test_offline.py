@@ -128,6 +128,7 @@ def test_explain_shows_constraints_and_lists_known_fields(moorage: Run) -> None:
     assert "Known here: " in done.stderr
 
 
+@pytest.mark.slow
 def test_crds_prints_crds_then_rbac_then_webhooks(moorage: Run) -> None:
     kinds = [item["kind"] for item in yaml.safe_load_all(moorage("crds").stdout)]
     assert set(kinds[: kinds.index("Namespace")]) == {"CustomResourceDefinition"}
@@ -135,6 +136,7 @@ def test_crds_prints_crds_then_rbac_then_webhooks(moorage: Run) -> None:
     assert kinds[-2:] == ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]
 
 
+@pytest.mark.slow
 def test_every_command_has_help_with_an_example(moorage: Run) -> None:
     from moorage.cli import COMMANDS
 

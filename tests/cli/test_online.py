@@ -27,6 +27,7 @@ NOT_READY = [
 READY = [condition("DomainReady", "True", "DomainProvisioned"), condition("Ready", "True", "AllReady")]
 
 
+@pytest.mark.slow
 def test_status_shows_the_first_cause_and_exits_1(moorage: Run, served: Embedded) -> None:
     declare(served, NOT_READY)
     done = moorage("status", "-n", "openstack", "-o", "json", "--kubeconfig", served.kubeconfig)
@@ -103,6 +104,7 @@ def test_wait_prints_an_unmet_probe_beside_ready(moorage: Run, served: Embedded,
     assert (done.returncode, done.stdout) == (0, f"openstack/planetexpress: Ready{detail}\n")
 
 
+@pytest.mark.slow
 def test_wait_returns_when_ready_and_names_the_cause_on_timeout(moorage: Run, served: Embedded) -> None:
     where = ("-n", "openstack", "--kubeconfig", served.kubeconfig)
     declare(served, READY)
@@ -114,6 +116,7 @@ def test_wait_returns_when_ready_and_names_the_cause_on_timeout(moorage: Run, se
     assert moorage("wait", "Keystone", "x", "--timeout", "soon", *where).returncode == 2
 
 
+@pytest.mark.slow
 @pytest.mark.case("P2")
 def test_diff_shows_changes_and_digests_instead_of_secrets(moorage: Run, served: Embedded, tmp_path: Path) -> None:
     declare(served, READY)

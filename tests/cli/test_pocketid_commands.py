@@ -58,6 +58,7 @@ def env(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Harness]:
         yield found
 
 
+@pytest.mark.slow
 def test_status_has_a_line_for_each_kind(env: Harness) -> None:
     done = env.moorage("status", *WHERE, "-o", "json")
     assert done.returncode == 0, done.stdout

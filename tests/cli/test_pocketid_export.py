@@ -26,6 +26,8 @@ from tests.fakes.pocketid import API_KEY, Fake, running
 
 from moorage.core.meta import JsonObject
 
+pytestmark = pytest.mark.slow
+
 LOGO = "https://icons.example.org/{{name}}.png"
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -12,6 +13,7 @@ DISPLAY_NAMES = st.dictionaries(st.text(min_size=1, max_size=20), st.text(max_si
 TAKEN = st.sets(st.sampled_from(["client", "a", "wiki", "a-b"]))
 
 
+@pytest.mark.slow
 @given(DISPLAY_NAMES, TAKEN)
 def test_names_are_valid_and_unique(display_names: dict[str, str], taken: set[str]) -> None:
     """They stay valid with the suffix of the credentials Secret."""

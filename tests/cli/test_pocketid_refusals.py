@@ -18,6 +18,8 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.pocketid import KINDS
 
+pytestmark = pytest.mark.slow
+
 INSTANCE = KINDS[0].resource
 
 

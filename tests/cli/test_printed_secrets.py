@@ -75,6 +75,7 @@ def run(moorage, cluster, tmp_path):
     return output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "shown"),
     [
@@ -114,6 +115,7 @@ def test_logs_show_secrets_on_request(run):
     assert run("logs Keystone keystone -n openstack --show-secrets --kubeconfig") == INI
 
 
+@pytest.mark.slow
 def test_diff_shows_that_each_secret_changed(run):
     added = [line[1:].split()[0] for line in run("diff rotated.yaml --kubeconfig").splitlines() if line[0] == "+"]
 
@@ -139,6 +141,7 @@ def test_lint_warns_about_each_secret_of_a_keystone(moorage):
     }
 
 
+@pytest.mark.slow
 def test_error_does_not_quote_a_secret_that_ends_in_a_newline(moorage):
     objects = example({name: f"{value}\n" for name, value in SECRETS.items()})
     backend = next(obj for obj in objects if obj["kind"] == "KeystoneIdentityBackend")

@@ -56,6 +56,7 @@ def test_a_bad_value_is_explained(given, message):
         parse_publications(given)
 
 
+@pytest.mark.slow
 def test_a_port_in_use_stops_the_start(tmp_path, moorage):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
@@ -93,6 +94,7 @@ def _has_ipv6():
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not _has_ipv6(), reason="needs IPv6 on loopback")
 async def test_a_later_service_is_reached_over_ipv6(tmp_path):
     def greet(_reader, writer):
@@ -120,6 +122,7 @@ async def test_a_later_service_is_reached_over_ipv6(tmp_path):
             assert await read() == b"hello"
 
 
+@pytest.mark.slow
 def test_the_start_names_a_missing_service(tmp_path):
     port = free_port()
     with up(tmp_path, "--publish", f"openstack/keystoen={port}") as (_, process):

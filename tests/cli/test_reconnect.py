@@ -6,6 +6,7 @@ import asyncio
 import sys
 from contextlib import AsyncExitStack
 
+import pytest
 import yaml
 from tests.cli.conftest import EXAMPLE
 from tests.real.ports import free_port
@@ -16,6 +17,8 @@ from moorage.keystone.types.backend import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CRDS
+
+pytestmark = pytest.mark.slow
 
 READY = {
     "type": "Ready",

@@ -73,6 +73,7 @@ def test_any_text_is_redacted_without_adding_lines(text: str) -> None:
     assert redacted(text).count("\n") <= text.count("\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

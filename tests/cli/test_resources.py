@@ -76,6 +76,7 @@ def apply(run, api_version, kind, name, namespace="openstack", annotations=None,
     run("apply", "-", given=json.dumps({"apiVersion": api_version, "kind": kind, "metadata": meta, **fields}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["get", "status", "tree", "wait", "reconcile", "delete --dry-run"])
 def test_three_ways_to_name_a_resource(run, command):
     forms = [BACKEND.split("/"), [BACKEND], ["-f", EXAMPLE / "30-backend.yaml"]]
@@ -85,6 +86,7 @@ def test_three_ways_to_name_a_resource(run, command):
     run(*command.split(), BACKEND, *forms[2], code=2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["lint", "diff"])
 def test_paths_work_with_and_without_the_option(run, command):
     assert run(command, "-f", EXAMPLE).stdout == run(command, EXAMPLE).stdout
@@ -140,6 +142,7 @@ def test_get_hides_inline_secrets(run):
     assert stored(run, "cm/inline")["data"] == data
 
 
+@pytest.mark.slow
 def test_secret_is_created_once_and_updated_in_place(run, tmp_path):
     (tmp_path / "keys").mkdir()
     (tmp_path / "keys" / "0").write_text("zero\n")
@@ -225,6 +228,7 @@ def test_pause_returns_only_once_the_operator_confirms_it(run, set_conditions):
     assert PAUSE not in annotations(run, BACKEND)
 
 
+@pytest.mark.slow
 def test_force_rollout_accepts_only_the_held_change(run, set_conditions):
     assert "no change is held back" in run("force-rollout", BACKEND, *HERE, code=1).stderr
     set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", "Secret bnid does not exist")])
@@ -263,6 +267,7 @@ def test_a_rotation_that_logs_users_out_must_be_forced(run):
     run("delete", f"secret/{name}", *HERE)
 
 
+@pytest.mark.slow
 def test_saml_key_is_staged_before_the_switch(run):
     run("rotate", BACKEND, *HERE, "--step", "stage", code=2)
     run("apply", "-f", next((EXAMPLE.parent / "keystone-saml").glob("*backend*.yaml")))
@@ -273,6 +278,7 @@ def test_saml_key_is_staged_before_the_switch(run):
         assert annotations(run, corp).get(ROLLOVER) == value
 
 
+@pytest.mark.slow
 def test_client_rotation_in_progress_is_not_restarted(run, served):
     async def install():
         async with Client(load_kubeconfig(served.kubeconfig)) as client:
@@ -310,6 +316,7 @@ def test_deployment_is_ready_after_its_rollout(observed, updated, total, ready):
     assert state_of(with_rollout_condition(deployment)).ready is ready
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("columns", "no_color"), [(100, ""), (160, "1")])
 def test_status_on_a_terminal_has_colour_and_whole_words(served, set_conditions, columns, no_color):
     set_conditions([condition("Ready", "False", "Broken", "well-known " * 30)])

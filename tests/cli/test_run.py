@@ -8,6 +8,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 
 def test_signal_stops_the_process_while_the_api_server_hangs(tmp_path: Path) -> None:
     """The server accepts the connection and never responds."""

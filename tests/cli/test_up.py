@@ -10,6 +10,8 @@ import pytest
 from tests.cli.conftest import Run
 from tests.cli.harness import up
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.case("P2")
 def test_data_directory_is_made_private(tmp_path: Path) -> None:

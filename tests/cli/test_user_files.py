@@ -204,6 +204,7 @@ def test_ciphertext_and_numbers_are_never_rendered_as_a_password(moorage, folder
     )
 
 
+@pytest.mark.slow
 def test_render_deletes_its_stale_files_and_no_others(moorage, folder, tmp_path):
     out = tmp_path / "out"
     assert moorage("render", folder, "--out", out).returncode == 0
@@ -224,6 +225,7 @@ def test_render_deletes_its_stale_files_and_no_others(moorage, folder, tmp_path)
     assert left == {".moorage-render", "openstack/secret/mine.yaml", str(edited.relative_to(out))}
 
 
+@pytest.mark.slow
 def test_render_and_diff_print_admission_warnings(moorage, folder, served):
     (folder / "30-backend.yaml").write_text(TEXT + "  extraOptions: {user_x: y1}\n")
     done = moorage("render", folder, "--out", "out", "-o", "json")

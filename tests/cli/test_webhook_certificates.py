@@ -8,11 +8,14 @@ import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
+import pytest
 from tests.real.embedded import embedded
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
 
 from moorage.http.certificates import create_authority, issue
+
+pytestmark = pytest.mark.slow
 
 
 def test_webhooks_are_served_with_the_certificate_of_the_folder(tmp_path: Path) -> None:

@@ -16,6 +16,8 @@ from moorage.keystone.types.backend import KIND
 from moorage.runtime import manifests
 from moorage.runtime.offline import lint
 
+pytestmark = pytest.mark.slow
+
 ACCEPTED = {9, 18, 31}
 
 

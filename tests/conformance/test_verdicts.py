@@ -26,6 +26,7 @@ def real_admission(real: Target) -> Iterator[AdmissionServer]:
         yield session
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", FOLDERS, ids=BY_NAME)
 def test_embedded_server_gives_the_recorded_verdict(folder: Path, embedded_admission: AdmissionServer) -> None:
     """The verdict, status and field paths match the real server's."""

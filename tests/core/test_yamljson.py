@@ -27,6 +27,7 @@ def canonical(value: Any) -> str:
     return json.dumps(value)
 
 
+@pytest.mark.slow
 @given(st.dictionaries(WORDS, VALUES, max_size=4), st.booleans(), st.booleans())
 def test_fast_path_agrees_with_yaml(value: dict[str, Any], escaped: bool, spaced: bool) -> None:
     text = json.dumps(value, ensure_ascii=escaped, separators=None if spaced else (",", ":"))

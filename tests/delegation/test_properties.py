@@ -11,6 +11,7 @@ from moorage.delegation.errors import ApiError
 from moorage.delegation.roles import expand, narrow_roles
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 async def test_authority_never_widens(tmp_path, seed):
     assert await run_history(tmp_path, seed) >= 5

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from tests.docs.commands import ROOT
 from tests.keystone.clouds import open_cloud
 
@@ -26,6 +27,7 @@ def test_max_role_is_advised_only_for_a_whole_ceiling():
     assert [line for line in advice if not creates_or_replaces.search(line)] == []
 
 
+@pytest.mark.slow
 async def test_deleting_a_secret_is_not_said_to_end_logins(tmp_path):
     async with open_cloud(tmp_path, is_external=False) as env:
         await env.attach("staff", "OIDC")

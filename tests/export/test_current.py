@@ -160,6 +160,7 @@ def test_accepting_a_new_password_accepts_no_dangerous_change(tmp_path, reason, 
     assert result.process.returncode == (0 if option == "password" else 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reason", "case"),
     [pytest.param(reason, case, id=f"{reason}-{case[0]}") for reason, cases in CONFLICTS.items() for case in cases],

@@ -155,6 +155,7 @@ def test_inexpressible_setting_is_refused(tmp_path, layout, documents, name, pat
     assert export(tmp_path, documents, "plain").files
 
 
+@pytest.mark.slow
 def test_helm_mounts_the_plain_files(tmp_path):
     expected = plain_files(tmp_path, everything(), "/etc/keystone/domains", "/etc/keystone/moorage-federation")
     secrets, lists = helm_mounts(export(tmp_path, everything(), "openstack-helm"), "keystone")

@@ -63,6 +63,7 @@ def test_every_kind_and_reference_is_covered_or_exempt(kind):
     assert [path for path in unbroken if not any(fnmatchcase(path, pattern) for pattern in patterns)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("subject", "fault"), scenarios(SUBJECTS), indirect=["subject"])
 async def test_edit_during_a_fault(subject, fault):
     served = await subject.served()
@@ -96,6 +97,7 @@ async def test_edit_during_a_fault(subject, fault):
     assert await subject.access() == access - subject.removed, Guarantee.REMOVAL
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("subject", "fault"), scenarios(SUBJECTS), indirect=["subject"])
 async def test_deletion_during_a_fault(subject, fault):
     has_data = Guarantee.DATA not in subject.exempt
@@ -124,6 +126,7 @@ async def set_pause(subject, value):
     await subject.client.patch(subject.kind.resource, subject.key, {"metadata": {"annotations": {PAUSE: value}}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", SUBJECTS, indirect=True)
 async def test_a_pause_holds_edits_and_deletion_and_says_so(subject):
     served = await subject.served()

@@ -98,6 +98,7 @@ async def ok(_: web.BaseRequest) -> web.Response:
     return web.Response(text="ok")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loop", [asyncio.SelectorEventLoop, uvloop.new_event_loop])
 @pytest.mark.parametrize("scheme", ["http", "https"])
 @pytest.mark.parametrize("server_first", [False, True])

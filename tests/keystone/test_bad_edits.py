@@ -45,6 +45,7 @@ async def served_text(env):
     return b"".join((await env.served_files()).values()).decode()
 
 
+@pytest.mark.slow
 @on_both
 async def test_shared_setting_is_held_until_all_backends_agree(env):
     before = await serve(env, "staff", "partners")
@@ -58,6 +59,7 @@ async def test_shared_setting_is_held_until_all_backends_agree(env):
     assert {await env.reason("Ready", name) for name in ("staff", "partners")} == {"AllReady"}
 
 
+@pytest.mark.slow
 @on_both
 async def test_other_changes_roll_out_during_a_hold(env):
     await serve(env, "staff", "visitors")
@@ -109,6 +111,7 @@ async def test_misspelled_key_is_held_after_the_previous_secret_was_pruned(env):
     await assert_held(env, before)
 
 
+@pytest.mark.slow
 @on_both
 async def test_metadata_url_is_held_until_it_responds(env):
     endpoints = dict.fromkeys(("authorization_endpoint", "token_endpoint", "jwks_uri"), LOGIN_PAGE)
@@ -137,6 +140,7 @@ async def test_expired_metadata_is_not_kept(env):
     assert "saml-idp-metadata.xml" not in await env.served_files()
 
 
+@pytest.mark.slow
 @on_keystone
 async def test_conflicting_tls_settings_displace_no_directory(env):
     await env.attach("staff", "LDAP")

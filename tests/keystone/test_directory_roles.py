@@ -277,6 +277,7 @@ async def test_removal_that_keystone_refuses_is_pending(env, refused, reason):
     assert "pending" in (await env.condition("Ready"))["message"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("env", ["Keystone"], indirect=True)
 async def test_successor_ends_up_owning_the_assignment_that_both_declare(env):
     await env.delete()
@@ -344,6 +345,7 @@ async def test_deletion_of_an_adopted_directory(tmp_path, policy, left):
         assert granted(env) == left
 
 
+@pytest.mark.slow
 async def test_no_crash_leaves_an_assignment_behind(env):
     for allowed in count():
         await declare(env)

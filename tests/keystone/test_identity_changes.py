@@ -208,6 +208,7 @@ async def test_the_pods_keep_the_accepted_settings(tmp_path, short, edit):
         assert await client.get(DEPLOYMENT, cluster.key) == before
 
 
+@pytest.mark.slow
 async def test_the_pods_keep_their_id_generator_until_forced(tmp_path):
     async with api_server(tmp_path) as client, keystone_harness(client, "held") as cluster:
         await cluster.drive()

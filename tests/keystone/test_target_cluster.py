@@ -48,6 +48,8 @@ from moorage.runtime.clusters import owners
 from moorage.runtime.clusters.placement import CLUSTERS_NAMESPACE, REMOTE_CHILDREN
 from moorage.runtime.tasks import background
 
+pytestmark = pytest.mark.slow
+
 KEY, LDAP = Key(NAMESPACE, "keystone"), Key(NAMESPACE, "corp-ldap")
 REGISTRATION = Key(CLUSTERS_NAMESPACE, "edge")
 UNAVAILABLE = "False/TargetClusterUnavailable"

@@ -57,6 +57,7 @@ async def children(env):
     return [item["spec"] for item in objects], await names(env)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("type_", TYPES)
 async def test_mounted_configuration_stays_and_the_keystone_is_reconciled(env, type_):
     await attach(env, "acme", type_, url="ldap://directory.acme.test:1389", annotations={ROLLOVER: "stage"})
@@ -77,6 +78,7 @@ async def test_mounted_configuration_stays_and_the_keystone_is_reconciled(env, t
     assert ((await deployment(env))["spec"]["replicas"], await sidecar_files(env)) == (4, proxy)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_use", [False, True])
 async def test_a_federated_sibling_waits_only_if_the_shared_proxy_must_be_kept(env, in_use):
     await attach(env, "acme", "OIDC")

@@ -15,6 +15,8 @@ from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden
 from moorage.openstack.external.kinds import DATABASE, GRANT, MARIADB, PUSH_SECRET, USER
 
+pytestmark = pytest.mark.slow
+
 CHILDREN = (DATABASE, USER, GRANT)
 INHERITED = {"mariaDbRef": {"name": "db"}, "name": "data", "characterSet": "utf8", "collate": "utf8_general_ci"}
 PROTECTED = {**INHERITED, "cleanupPolicy": "Skip"}

@@ -127,6 +127,7 @@ MEMBERS = st.dictionaries(st.sampled_from(["kty", "kid", "x", "crv"]), st.text(m
 HIDDEN = st.text(st.characters(codec="ascii", categories=["L", "N"]), min_size=12)
 
 
+@pytest.mark.slow
 @pytest.mark.case("A4", "P2")
 @settings(deadline=None)
 @given(MEMBERS, st.sampled_from(sorted(PRIVATE)), HIDDEN, st.booleans())

@@ -27,6 +27,7 @@ def read_back(text: str, section: str, key: str) -> list[str]:
         return found
 
 
+@pytest.mark.slow
 @pytest.mark.case("B02")
 @given(st.lists(PRINTABLE | TRICKY, min_size=1, max_size=3))
 @example(['"'])

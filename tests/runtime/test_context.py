@@ -37,6 +37,7 @@ json_values: st.SearchStrategy[Any] = st.recursive(
 objects = st.dictionaries(st.text("ab~/", max_size=2), json_values, max_size=4)
 
 
+@pytest.mark.slow
 @given(objects, objects)
 def test_json_patch_turns_old_into_new(old: JsonObject, new: JsonObject) -> None:
     from moorage.apiserver.patch import json_patch
@@ -44,6 +45,7 @@ def test_json_patch_turns_old_into_new(old: JsonObject, new: JsonObject) -> None
     assert json_patch(old, list(diff.json_patch(old, new))) == new
 
 
+@pytest.mark.slow
 @given(objects)
 def test_equal_objects_need_no_patch(obj: JsonObject) -> None:
     assert not list(diff.json_patch(obj, obj))

@@ -202,6 +202,7 @@ async def test_workloads_are_kept_whole_only_if_they_are_ours_or_were_read(clien
         await client.delete(SERVICES, key)
 
 
+@pytest.mark.slow
 async def test_a_namespaced_operator_lists_and_watches_only_its_namespace(client, monkeypatch):
     paths, send = set(), Transport._send
 

@@ -58,6 +58,7 @@ async def ready(client: Client, name: str) -> bool:
     return any(item["status"] == "True" for item in conditions)
 
 
+@pytest.mark.slow
 async def test_many_objects_become_ready_and_are_deleted(client: Client) -> None:
     names = [f"w{number}" for number in range(20)]
     async with running_operator(client):
@@ -159,6 +160,7 @@ async def test_exception_backs_off_only_its_own_object(client: Client) -> None:
         assert "conditions" not in ((await client.get(WIDGETS, Key("default", "bad"))).get("status") or {})
 
 
+@pytest.mark.slow
 async def test_waiting_outcome_is_requeued_after_its_delay(client: Client) -> None:
     async with running_operator(client) as operator:
         await client.create(WIDGETS, widget("w", "wait"))
@@ -181,6 +183,7 @@ def leading(name: str, quick: bool = True) -> Options:
     return Options(pace=QUICK, leadership=Leadership(Key("default", "moorage"), name, terms), grace=5)
 
 
+@pytest.mark.slow
 async def test_follower_takes_over_after_a_graceful_stop(client: Client) -> None:
     # Use production timings. On a busy machine a short lease can expire before it is released.
     async with running_operator(client, options=leading("first", quick=False)):
@@ -211,6 +214,7 @@ async def test_next_operator_finishes_the_work_of_a_killed_one(client: Client) -
         await until(lambda: ready(client, "w"))
 
 
+@pytest.mark.slow
 async def test_partitioned_leader_stops_before_another_starts(client: Client) -> None:
     host, port = client.connection.server.removeprefix("https://").rsplit(":", 1)
     async with tcp_proxy(host, int(port)) as proxy:
@@ -315,6 +319,7 @@ async def test_reconcile_events_are_written_once(client: Client) -> None:
     assert {obj["count"] for obj in events} == {1}
 
 
+@pytest.mark.slow
 @pytest.mark.case("B76")
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # sockets of the server that was stopped
 async def test_operator_survives_an_api_server_restart(tmp_path: Path) -> None:
@@ -559,6 +564,7 @@ async def test_unresponsive_server_delays_stop_only_until_the_lease_expires(
         monkeypatch.setattr(operator._election, "left", lambda: 0.0)
 
 
+@pytest.mark.slow
 async def test_edit_made_while_no_operator_ran_precedes_the_first_list(client: Client) -> None:
     names = [f"w{number}" for number in range(6)]
     async with running_operator(client):

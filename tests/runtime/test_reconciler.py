@@ -266,6 +266,7 @@ async def test_changed_secret_value_is_applied(client: Client) -> None:
     assert (await client.get(SECRETS, Key("default", "s")))["data"] == {"a": "Yg=="}
 
 
+@pytest.mark.slow
 async def test_create_and_delete_recover_from_every_crash_point(tmp_path: Path) -> None:
     count = 0
 

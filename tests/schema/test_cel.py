@@ -17,6 +17,7 @@ from moorage.schema.cel.typecheck import check_source
 from moorage.schema.cel.values import escape
 
 
+@pytest.mark.slow
 def test_engine_is_loaded_on_first_use() -> None:
     code = (
         "import sys, moorage.schema as s\n"

@@ -51,6 +51,7 @@ SCHEMAS = st.recursive(scalars(), containers, max_leaves=8)
 ROOTS = st.fixed_dictionaries({"type": st.just("object"), "properties": st.dictionaries(NAMES, SCHEMAS, max_size=4)})
 
 
+@pytest.mark.slow
 @given(ROOTS, OBJECTS)
 def test_pruning_is_idempotent_and_reports_unknown_fields(schema: dict[str, Any], obj: Any) -> None:
     structural, named = Structural.compile(schema), None
@@ -59,6 +60,7 @@ def test_pruning_is_idempotent_and_reports_unknown_fields(schema: dict[str, Any]
     assert structural.prune(obj) == []
 
 
+@pytest.mark.slow
 @given(ROOTS, OBJECTS)
 def test_defaulting_is_idempotent(schema: dict[str, Any], obj: Any) -> None:
     structural = Structural.compile(schema)
@@ -68,6 +70,7 @@ def test_defaulting_is_idempotent(schema: dict[str, Any], obj: Any) -> None:
     assert same(obj, once)
 
 
+@pytest.mark.slow
 @given(ROOTS, OBJECTS)
 def test_defaults_are_not_shared(schema: dict[str, Any], obj: Any) -> None:
     structural, before = Structural.compile(schema), json.dumps(schema)
@@ -78,6 +81,7 @@ def test_defaults_are_not_shared(schema: dict[str, Any], obj: Any) -> None:
     assert json.dumps(schema) == before
 
 
+@pytest.mark.slow
 @given(ROOTS, OBJECTS)
 def test_defaulting_again_keeps_the_verdict(schema: dict[str, Any], obj: Any) -> None:
     structural = Structural.compile(schema)
@@ -98,6 +102,7 @@ def test_unchanged_object_passes_an_update(schema: dict[str, Any], obj: Any) -> 
     assert set(verdict.kept) == set(structural.validate(obj).errors)
 
 
+@pytest.mark.slow
 @given(JSON, JSON)
 def test_same_compares_values_and_types(one: Any, other: Any) -> None:
     assert same(one, other) == (json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True))

@@ -110,6 +110,7 @@ def sorted_lists(spec: Any) -> Any:
     return {name: value for name, value in result.items() if value not in ([], {})}
 
 
+@pytest.mark.slow
 @given(SPEC, SPEC)
 def test_dropping_shared_fields_keeps_the_other_managers_values(first: Any, second: Any) -> None:
     live = applied(None, first, "a")
@@ -128,6 +129,7 @@ def test_reapply_after_a_forced_apply_has_no_conflict(first: Any, second: Any) -
     assert again == result
 
 
+@pytest.mark.slow
 @given(SPEC, SPEC)
 def test_a_conflict_names_the_other_manager_and_changes_nothing(first: Any, second: Any) -> None:
     live = applied(None, first, "a")
@@ -138,6 +140,7 @@ def test_a_conflict_names_the_other_manager_and_changes_nothing(first: Any, seco
     assert f"{len(refused.causes)} conflict" in refused.message
 
 
+@pytest.mark.slow
 @given(SPEC, SPEC)
 @settings(max_examples=200)
 def test_update_takes_sole_ownership_of_changed_fields(first: Any, second: Any) -> None:

@@ -129,6 +129,7 @@ def fenced(fence, call, *args):
     return call(*args)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("days", "indexed", "writes"), [(9, True, 12), (1, True, 9), (1, False, 9)])
 async def test_every_crash_point(backup, tmp_path, days, indexed, writes):
     if not indexed:

@@ -110,6 +110,7 @@ async def test_a_client_with_an_incomplete_history_is_disabled(service, file, lo
     assert [(client.provider_id, client.enabled) for client in replayed.uncertain_clients] == [("heat", False)]
 
 
+@pytest.mark.slow
 async def test_many_and_large_entries_survive_a_round_trip(config, options, tmp_path):
     data = {f"x/é{n}": bytes(range(256)) * (n % 200) for n in range(300)}
     async with closing_store(await open_store(config.storage)) as store:

@@ -55,6 +55,7 @@ async def is_ready(node):
     return (await node.request("GET", "/readyz")).status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_random_histories_match_the_model():
     run_machine(examples=12, steps=15)

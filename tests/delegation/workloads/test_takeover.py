@@ -162,6 +162,7 @@ async def test_notification_and_grace_period_cover_grants(restart, facts, ada, c
     assert await node.state(created) == "role_lost"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_oldest_usable_grant_acts_and_never_widens(node, facts, seed):
     rng = random.Random(seed)

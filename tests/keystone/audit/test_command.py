@@ -126,6 +126,7 @@ def test_rule_of_unknown_format_is_skipped(fake, audit):
     assert ("skipped", "mapping a, rules[0]") in {(gap["id"], gap["object"]) for gap in result["notSeen"]}
 
 
+@pytest.mark.slow
 def test_requests_do_not_grow_with_users(fake, audit):
     counts = []
     for users in (200, 2000):

@@ -7,7 +7,7 @@ from tests.keystone.audit.fake_keystone import error, rule
 from tests.keystone.audit.running import findings, report
 from tests.keystone.backend.probe_targets import server_replying, silent_server
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.slow]
 
 
 @pytest.fixture

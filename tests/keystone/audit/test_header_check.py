@@ -77,6 +77,7 @@ def test_failed_cleanup_names_the_objects(fake, before, run):
     assert (done.returncode, done.stderr.count("/moorage-header-check-")) == (3, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "at", "code"),
     [(signal.SIGINT, "PUT", 130), (signal.SIGTERM, "PATCH", -15), (signal.SIGTERM, "DELETE", -15)],
@@ -85,6 +86,7 @@ def test_signal_waits_for_cleanup(fake, before, tmp_path, number, at, code):
     assert (interrupt(fake, tmp_path, number, at), fake.objects) == (code, before)
 
 
+@pytest.mark.slow
 def test_killed_run_is_reported_and_swept(fake, before, audit, tmp_path):
     interrupt(fake, tmp_path, signal.SIGKILL, "PATCH")
     assert [id for id, _ in sorted(findings(audit()))] == ["header-check-leftover"] * 2 + ["rule-trusts-headers"]

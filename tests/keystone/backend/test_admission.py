@@ -69,6 +69,7 @@ def test_denylist_has_the_operator_and_typed_options() -> None:
     assert {f"{who}_allow_{what}" for who in ("user", "group") for what in ("create", "update", "delete")} == WRITABLE
 
 
+@pytest.mark.slow
 @pytest.mark.case("B06")
 @settings(deadline=None)
 @examples(st.sampled_from(sorted(OWNED | WRITABLE)).flatmap(lambda name: st.tuples(st.just(name), st.text(max_size=4))))

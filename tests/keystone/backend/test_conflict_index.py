@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 from typing import Any
 
+import pytest
 from tests.keystone.backend.manifests import with_defaults
 
 from moorage.keystone.backend import conflicts
@@ -51,6 +52,7 @@ def test_oidc_backends_with_equal_settings_are_compared_only_if_they_collide():
         assert compared(backend("one"), backend("two", **change)), change
 
 
+@pytest.mark.slow
 def test_conflicting_backends_share_an_index_key() -> None:
     backends = corpus_backends()
     known = [(obj, KIND.parse(obj), frozenset(conflicts.conflict_keys(obj))) for obj in backends]

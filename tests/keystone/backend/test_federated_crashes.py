@@ -16,7 +16,7 @@ from moorage.runtime.context import ReconcileContext
 from .harness import BACKENDS, KEY, Harness, harness
 from .waiting import settle, sync_cache
 
-pytestmark = [pytest.mark.case("P5"), pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.case("P5"), pytest.mark.timeout(900)]
 Step = Callable[[Harness], Awaitable[None]]
 GROUPS = [
     {"name": "eng", "roleAssignments": [{"role": "reader", "domain": True}]},

@@ -213,6 +213,7 @@ def _forget_cached_objects(ctx: Any) -> None:
     caches_of(ctx).objects.forget(KEY)
 
 
+@pytest.mark.slow
 async def test_thousand_role_assignments_are_observed_with_forty_requests(env: Harness) -> None:
     shared = env.stub.add("shared")
     for n in range(32):
@@ -234,6 +235,7 @@ async def test_thousand_role_assignments_are_observed_with_forty_requests(env: H
 # --- edits
 
 
+@pytest.mark.slow
 @pytest.mark.case("B37", "K1")
 async def test_rule_edits_only_patch_the_mapping(env: Harness) -> None:
     await attached(env)

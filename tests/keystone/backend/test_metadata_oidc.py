@@ -217,6 +217,7 @@ JSON = st.recursive(
 MEMBERS = st.sampled_from([*discovery(), "userinfo_endpoint", "end_session_endpoint"])
 
 
+@pytest.mark.slow
 @settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(
     st.one_of(st.binary(), st.dictionaries(MEMBERS, JSON).map(lambda items: json.dumps(discovery() | items).encode()))

@@ -380,6 +380,7 @@ async def test_status_annotations_and_events_hold_no_password(env: Harness) -> N
 # --- scale and crashes
 
 
+@pytest.mark.slow
 @pytest.mark.case("P1")
 async def test_forty_backends_share_one_login_and_stop_writing(env: Harness) -> None:
     names = [f"b{number}" for number in range(40)]
@@ -402,6 +403,7 @@ async def test_forty_backends_share_one_login_and_stop_writing(env: Harness) -> 
     assert {conditions(item)["Ready"] for item in stored} == {"True/AllReady"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["Retain", "Delete"])
 async def test_every_crash_point_of_attach_and_detach_converges(tmp_path: Path, policy: str) -> None:
     count = 0

@@ -104,6 +104,7 @@ ONE_LINE = st.text(VISIBLE, min_size=1, max_size=30)
 TRICKY = st.text(st.sampled_from("\"'$%\\ #;=[]{}aé:"), min_size=1, max_size=12)
 
 
+@pytest.mark.slow
 @pytest.mark.case("B02", "K7", "C12")
 @settings(max_examples=150)
 @examples(password=ONE_LINE | TRICKY, filter=ONE_LINE | TRICKY, extra=ONE_LINE | TRICKY)

@@ -81,6 +81,7 @@ def _assert_sanitized(text: str, whole: str, *tokens: str) -> None:
     assert "A" * (MAX_MESSAGE_LENGTH + 1) not in text, whole
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", BODIES)
 async def test_keystone_errors_are_quoted_as_one_bounded_redacted_line(env: Harness, body: str) -> None:
     await env.oidc()

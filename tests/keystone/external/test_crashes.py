@@ -11,6 +11,8 @@ from tests.keystone.external.stub_cloud import BIND_PASSWORD
 
 from moorage.kube.resources import SECRETS
 
+pytestmark = pytest.mark.slow
+
 PROVIDER = "https://idp.example.org/realms/acme/authorizationEndpoint"
 
 

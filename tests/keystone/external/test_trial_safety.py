@@ -24,6 +24,7 @@ def lookups(env):
     return [request for request in env.cloud.requests if "/users" in request[1]]
 
 
+@pytest.mark.slow
 async def test_only_trials_of_the_same_settings_share_a_pool(env):
     await attach(env)
     for size in ("1", "2", "1"):

@@ -115,6 +115,7 @@ PIECES = st.recursive(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(PIECES, st.text("ab", min_size=1, max_size=3))
 def test_pattern_not_flagged_as_exponential_finishes(pattern: str, pump: str) -> None:
@@ -122,6 +123,7 @@ def test_pattern_not_flagged_as_exponential_finishes(pattern: str, pump: str) ->
         RegexBudget(20.0, 20.0).search(re.compile(pattern), pump * 24 + "\x00")
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(PIECES, st.text("ab", min_size=1, max_size=3))
 def test_pattern_not_flagged_as_slow_finishes_on_long_values(pattern: str, pump: str) -> None:
@@ -130,6 +132,7 @@ def test_pattern_not_flagged_as_slow_finishes_on_long_values(pattern: str, pump:
         RegexBudget(1.0, 1.0).search(re.compile(pattern), pump * 200 + "\x00")
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(st.text(max_size=30))
 def test_analysis_raises_only_for_invalid_patterns(text: str) -> None:

@@ -18,6 +18,8 @@ from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.mapping.schema import fault
 from moorage.keystone.types.backend import KIND
 
+pytestmark = pytest.mark.slow
+
 BATCH = 10
 ON_PURPOSE = (
     "a placeholder is {<digits>}", "must have an id or a name", "groups needs the id or the name", "regex needs anyOneOf or notAnyOf",

@@ -13,6 +13,8 @@ from moorage.app.triggers import held_change
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import RefusedError
 
+pytestmark = pytest.mark.slow
+
 GENERATED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}")
 NAMES = ("corp", "acme")
 SEEDS = [*range(12), *(pytest.param(seed, marks=pytest.mark.acceptance) for seed in range(12, 80))]

@@ -149,6 +149,7 @@ async def test_unusable_manifests_are_refused(env):
         await env.plan([*prerequisites(env.auth_url), ldap(treeDN=None)], cluster=False)
 
 
+@pytest.mark.slow
 async def test_the_command_has_a_status_for_each_result_and_shows_no_secret(env, tmp_path):
     async def plan(backend, *options):
         given = yaml.safe_dump_all([*prerequisites(env.auth_url), backend])

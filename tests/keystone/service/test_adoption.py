@@ -99,6 +99,7 @@ async def test_passed_check_leaves_nothing_behind(env):
     assert CHECK not in await names(env, JOB) | await names(env, SECRET)
 
 
+@pytest.mark.slow
 async def test_another_server_is_checked_before_pods_can_reach_it(env):
     await env.drive()
     env.running = (CHECK,)
@@ -120,6 +121,7 @@ async def test_deleting_the_connection_secret_does_not_skip_the_check(env):
     assert "keystone-db-connection" not in await names(env, SECRET)
 
 
+@pytest.mark.slow
 async def test_database_in_use_is_not_checked_again(env):
     await env.drive()
     env.running = (CHECK,)

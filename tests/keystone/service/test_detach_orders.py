@@ -30,6 +30,8 @@ from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.openstack.kinds import DEPLOYMENT
 
+pytestmark = pytest.mark.slow
+
 TYPES = {"corp-ldap": "LDAP", "acme": "OIDC", "corp": "SAML"}
 _NAMES = iter(f"orders-{number}" for number in range(10_000))
 

@@ -36,6 +36,7 @@ def attached(short: dict[str, Any]) -> AttachedBackend:
     return AttachedBackend(BACKEND.parse(given.backend(short)), RenderInputs({"bind": _BIND, "big": _BIG}))
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @for_all(_backends, st.randoms())
 def test_projection_ignores_backend_order(backend_fields: list[dict[str, Any]], random: Any) -> None:
@@ -174,6 +175,7 @@ def test_backend_over_the_secret_size_limit_is_skipped() -> None:
     assert [left.fault for left in found.excluded] == [True]
 
 
+@pytest.mark.slow
 def test_size_limit_counts_the_deduplicated_bundle() -> None:
     authorities = [Authority(f"{number} {'x' * 60}").pem for number in range(40)]
     flat = [

@@ -27,6 +27,7 @@ def hook_duration(port: int, bound: int) -> float:
     return time.monotonic() - began
 
 
+@pytest.mark.slow
 def test_hook_waits_for_a_sidecar_with_a_full_backlog() -> None:
     """Such a sidecar accepts no connection, but still needs Keystone."""
     with socket.create_server(("127.0.0.1", 0), backlog=0) as busy:

@@ -35,6 +35,8 @@ from moorage.kube.client import Client
 from moorage.kube.resources import EVENTS
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, SECRET, SERVICE
 
+pytestmark = pytest.mark.slow
+
 _NAMES = iter(f"fed-{number}" for number in range(10_000))
 ENTITY_PATH = "/v3/OS-FEDERATION/identity_providers/corp/protocols/mapped/auth/mellon/metadata"
 

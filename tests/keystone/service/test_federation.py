@@ -103,6 +103,7 @@ def from_fields(short: dict[str, Any]) -> AttachedBackend:
     return without_metadata(found) if short["bad"] and short["kind"] != "LDAP" else found
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @for_all(BACKEND_LISTS, st.randoms())
 def test_projection_ignores_backend_order(backend_fields: list[dict[str, Any]], random: Any) -> None:
@@ -111,6 +112,7 @@ def test_projection_ignores_backend_order(backend_fields: list[dict[str, Any]], 
     assert project_all(map(from_fields, backend_fields), SETTINGS) == project_all(map(from_fields, shuffled), SETTINGS)
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @for_all(BACKEND_LISTS)
 def test_every_live_backend_is_attached_or_excluded_with_a_reason(backend_fields: list[dict[str, Any]]) -> None:
@@ -121,6 +123,7 @@ def test_every_live_backend_is_attached_or_excluded_with_a_reason(backend_fields
     assert found.total == len(alive)
 
 
+@pytest.mark.slow
 @pytest.mark.case("P4")
 @settings(deadline=None)
 @for_all(BACKEND_LISTS)
@@ -337,6 +340,7 @@ def test_unserved_backend_stays_denied_until_its_provider_is_disabled(condition:
     assert project_all([without_metadata(backend("a"))], SETTINGS).files == {}
 
 
+@pytest.mark.slow
 @pytest.mark.case("S2")
 @settings(deadline=None)
 @for_all(BACKEND_LISTS)

@@ -14,6 +14,8 @@ from moorage.keystone.types.service import KIND
 from moorage.openstack.external import kinds
 from moorage.openstack.kinds import SECRET
 
+pytestmark = pytest.mark.slow
+
 KEYS, PUSH = Key("cloud", "keystone-fernet-keys"), Key("cloud", "keystone-fernet-keys-backup")
 PLAIN_PATH = "openstack/keystone/cloud/keystone/fernet-keys"
 

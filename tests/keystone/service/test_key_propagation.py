@@ -36,6 +36,7 @@ async def trigger(env, kind):
     return repository.keys_of(await secret(env, kind))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["fernet", "credential"])
 async def test_a_second_rotation_waits_until_every_pod_has_the_staged_key(env, kind):
     first = await trigger(env, kind)
@@ -48,6 +49,7 @@ async def test_a_second_rotation_waits_until_every_pod_has_the_staged_key(env, k
     assert (second["2"], second["3"]) == (first["2"], first["0"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "waits"),
     [
@@ -74,6 +76,7 @@ async def test_a_scheduled_rotation_spares_the_tokens_from_before_a_manual_one(e
         assert await primary_after(46) == 3
 
 
+@pytest.mark.slow
 async def test_credentials_are_not_migrated_while_a_pod_may_encrypt_with_the_previous_key(env):
     """The next rotation drops that key, so a credential that is written after the Job would be lost."""
     await trigger(env, "credential")

@@ -180,6 +180,7 @@ async def every_feature(env, autoscales):
     assert (await env.conditions())["Ready"] == ("True", "AllReady")
 
 
+@pytest.mark.slow
 async def test_every_feature_on_the_embedded_server(client):
     async with keystone_harness(client, "features", spec=EVERYTHING) as env:
         await every_feature(env, autoscales=False)
@@ -209,6 +210,7 @@ async def admin_password(env):
     return secret_data(await child(env, SECRET, "keystone-admin"))["password"]
 
 
+@pytest.mark.slow
 async def test_the_password_rotates_once_when_due_and_is_bootstrapped(client):
     async with keystone_harness(client, "rotated", spec=ROTATION) as env:
         await env.drive()
@@ -226,6 +228,7 @@ async def test_the_password_rotates_once_when_due_and_is_bootstrapped(client):
         assert password.decode() not in str((await env.keystone(), env.events))
 
 
+@pytest.mark.slow
 async def test_a_crash_during_a_password_rotation_converges(tmp_path):
     suspended = {"fernet": {"suspend": True}, "credentialKeys": {"suspend": True}}
     fresh = harness_factory(
@@ -249,6 +252,7 @@ async def test_a_crash_during_a_password_rotation_converges(tmp_path):
     assert await every_crash_point(fresh, drive, state) >= 4
 
 
+@pytest.mark.slow
 async def test_a_synced_password_is_rotated_through_its_store(client):
     await apis.install(client, [kinds.PUSH_SECRET])
     async with keystone_harness(client, "synced", spec=ROTATION) as env:
@@ -322,6 +326,7 @@ async def take_over(env):
     await Cloud(env.client, env.namespace).gone(KIND.resource, "keystone", limit=30)
 
 
+@pytest.mark.slow
 async def test_the_other_operators_children_are_taken_over_in_place(client):
     async with keystone_harness(client, "inherited", finalizers=FINALIZERS, spec=ON_A_SERVER) as env:
         await take_over(env)
@@ -371,6 +376,7 @@ def test_the_version_is_read_from_either_style_of_tag(tag, expected):
     )
 
 
+@pytest.mark.slow
 async def test_jobs_and_vertical_autoscaling_apply(client):
     await apis.install(client, [kinds.VPA])
     spec = {"jobs": {"priorityClassName": "low"}, "deployment": {"verticalAutoscaling": {"updateMode": "Off"}}}

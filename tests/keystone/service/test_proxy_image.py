@@ -15,6 +15,8 @@ from moorage.core.meta import JsonObject, Key
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 async def env(tmp_path: Path) -> AsyncIterator[KeystoneHarness]:

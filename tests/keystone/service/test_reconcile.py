@@ -23,6 +23,8 @@ from moorage.kube.errors import NotFound
 from moorage.kube.resources import EVENTS, NAMESPACES
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, OWNED, POD, SECRET, SERVICE
 
+pytestmark = pytest.mark.slow
+
 _NAMES = iter(f"site-{number}" for number in range(10_000))
 
 

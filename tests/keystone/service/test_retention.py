@@ -16,6 +16,8 @@ from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.openstack.kinds import DEPLOYMENT, PVC, SECRET
 
+pytestmark = pytest.mark.slow
+
 DATA = [
     (PVC, "keystone-data"),
     *((SECRET, f"keystone-{name}") for name in ("fernet-keys", "credential-keys", "saml-sp")),

@@ -59,6 +59,7 @@ async def rollout_count(env: KeystoneHarness) -> int:
     return int(found["metadata"]["generation"]) - 1
 
 
+@pytest.mark.slow
 async def test_backends_created_together_cause_one_rollout(env: KeystoneHarness) -> None:
     await apply(env, "a", is_ready=True)
     await apply(env, "b", is_ready=False)
@@ -76,6 +77,7 @@ async def test_single_backend_is_projected_at_once(env: KeystoneHarness) -> None
     assert await rollout_count(env) == 1
 
 
+@pytest.mark.slow
 async def test_ready_backend_waits_at_most_two_seconds(env: KeystoneHarness) -> None:
     await apply(env, "a", is_ready=True)
     await apply(env, "b", is_ready=False)

@@ -87,6 +87,7 @@ async def stop_old_pod(env):
     await env.client.patch(POD, Key(env.namespace, "old"), {"metadata": {"finalizers": None}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("component", ["api", "saml", None])
 async def test_an_upgrade_expands_rolls_and_contracts_after_the_last_old_pod(env, component):
     env.running, env.pods_ready = (EXPAND, CONTRACT), False
@@ -136,6 +137,7 @@ async def test_an_unfinished_upgrade_can_be_abandoned_without_running_the_old_mi
     assert await job_uids(env) == jobs
 
 
+@pytest.mark.slow
 async def test_a_failed_contract_is_retried_and_allows_no_way_back(env):
     env.running = (CONTRACT,)
     await declare(env, NEW)
@@ -164,6 +166,7 @@ async def test_a_refused_release_touches_no_workload(env, tag, reason, lost):
     assert [event.reason for event in env.events if event.type == "Warning"] == [reason]
 
 
+@pytest.mark.slow
 async def test_the_annotation_forces_one_tag(env):
     await declare(env, "28.0.0", **{FORCE_TAG: "28.0.0"})
     assert await progress(env) == ("DatabaseSynced", None, "28.0.0", None, reference("28.0.0"))
@@ -171,6 +174,7 @@ async def test_the_annotation_forces_one_tag(env):
     assert (await progress(env))[0] == "DowngradeNotSupported"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [DIGEST, "latest"])
 async def test_an_image_without_a_version_takes_the_same_steps(env, version):
     env.pods_ready = False
@@ -181,6 +185,7 @@ async def test_an_image_without_a_version_takes_the_same_steps(env, version):
     assert await schema_jobs(env) == {(reference(version), "--contract")}
 
 
+@pytest.mark.slow
 async def test_two_upgrades_and_then_another_database(env):
     for tag in (NEW, "31.0.0"):
         await declare(env, tag)
@@ -190,6 +195,7 @@ async def test_two_upgrades_and_then_another_database(env):
     assert await schema_jobs(env) == {(reference("31.0.0"), "db_sync")}
 
 
+@pytest.mark.slow
 async def test_an_upgrade_that_an_earlier_operator_began_is_not_migrated_again(env):
     """Release b078949 ran the whole `db_sync` before the rollout, and recorded no phases."""
     env.pods_ready = False
@@ -204,6 +210,7 @@ async def test_an_upgrade_that_an_earlier_operator_began_is_not_migrated_again(e
     assert await schema_jobs(env) == {(reference(NEW), "db_sync")}
 
 
+@pytest.mark.slow
 @pytest.mark.case("P5")
 @pytest.mark.timeout(400)
 async def test_every_crash_point_of_an_upgrade_converges(tmp_path):

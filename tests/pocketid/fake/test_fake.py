@@ -220,6 +220,7 @@ def test_fake_runs_in_a_thread() -> None:
         assert asyncio.run(ask(url)) == "2.15.0"
 
 
+@pytest.mark.slow
 async def test_fake_runs_as_a_process_with_a_control_api(http: aiohttp.ClientSession) -> None:
     options = ("-m", "tests.fakes.pocketid", "--port", "0", "--version", "2.15.0")
     env = os.environ | {"FAKE_POCKETID_API_KEY": "key-0123456789abcdef"}

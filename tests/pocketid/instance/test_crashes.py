@@ -15,7 +15,7 @@ from moorage.kube.resources import SECRETS
 
 from .harness import NAME, Harness, embedded, harness
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.timeout(900), pytest.mark.slow]
 Step = Callable[[Harness], Awaitable[None]]
 
 

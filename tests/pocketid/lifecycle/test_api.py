@@ -199,6 +199,7 @@ async def test_deletion_finishes_if_the_instance_or_api_is_gone(env: Harness, go
     assert await env.stored(KIND, NAME) is None
 
 
+@pytest.mark.slow
 async def test_recovers_from_every_crash_point(tmp_path: Path) -> None:
     counter = itertools.count()
 

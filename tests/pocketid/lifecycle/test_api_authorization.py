@@ -73,6 +73,7 @@ async def test_lost_create_response_is_recovered_by_the_ownership_marker(env: Ha
     assert only_api(env).name == NAME
 
 
+@pytest.mark.slow
 async def test_tenant_api_recovers_from_every_crash_point(tmp_path: Path) -> None:
     counter = itertools.count()
 

@@ -317,6 +317,7 @@ async def test_each_missing_prerequisite_has_its_own_reason(env: Harness) -> Non
     assert env.fake.journal.lines() == []
 
 
+@pytest.mark.slow
 async def test_recovers_from_every_crash_point(tmp_path: Path) -> None:
     counter = itertools.count()
 

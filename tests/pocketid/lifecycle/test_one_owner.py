@@ -59,6 +59,7 @@ async def create_terminating(env: Harness, case: Case, **spec: Any) -> None:
     await env.delete(case.kind, "old")
 
 
+@pytest.mark.slow
 @each_kind
 @pytest.mark.parametrize(("there", "many"), [(False, 64), (True, 4)], ids=["created", "adopted"])
 async def test_one_of_concurrent_duplicates_wins_and_losers_delete_nothing(

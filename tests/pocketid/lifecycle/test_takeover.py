@@ -112,6 +112,7 @@ async def test_changed_address_is_unverified_if_the_key_cannot_read_the_configur
     assert (only_user(env).settings["email"], only_user(env).settings["emailVerified"]) == ("other@example.org", False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("username", ["ann@example.org", "a..b", "a.@.b"])
 async def test_generated_values_fit_the_server(env: Harness, username: str) -> None:
     user = await create_ready(

@@ -253,6 +253,7 @@ async def test_deletion_finishes_if_the_instance_or_user_is_gone(env: Harness, g
     assert await env.stored(KIND, NAME) is None
 
 
+@pytest.mark.slow
 async def test_recovers_from_every_crash_point(tmp_path: Path) -> None:
     counter = itertools.count()
 

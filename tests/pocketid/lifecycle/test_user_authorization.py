@@ -116,6 +116,7 @@ async def test_tenant_recovers_its_own_user_but_cannot_promote_it(env: Harness) 
     assert not [user for user in env.fake.store.users.values() if user.id != STATIC_OWNER and user.settings["isAdmin"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("names", [{}, {"displayName": {"value": "Ada L."}}], ids=["undeclared", "declared"])
 async def test_declared_id_recovers_from_lost_responses_and_crashes(
     env: Harness, tmp_path: Path, names: dict[str, Any]

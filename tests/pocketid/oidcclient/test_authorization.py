@@ -135,6 +135,7 @@ async def test_ownership_marker_is_replaced_once_the_id_is_recorded(env: Harness
     assert "ClientAdopted" not in [event.reason for event in env.events]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spec", MODES.values(), ids=MODES)
 async def test_tenant_client_recovers_from_every_crash_point(tmp_path: Path, spec: JsonObject) -> None:
     numbers = itertools.count()

@@ -109,6 +109,7 @@ async def test_pocketid_objects_are_deleted_before_the_key_and_the_instance(env:
     assert not {"ClientOrphaned", "ObjectsLeft"} & {event.reason for event in env.events}
 
 
+@pytest.mark.slow
 @DELETED
 @pytest.mark.timeout(900)
 async def test_recovers_from_every_crash_point(tmp_path: Path, deleted: Any) -> None:
@@ -184,6 +185,7 @@ async def test_leave_annotation_retains_clients_and_groups(env: Harness) -> None
     assert {"ClientRetained", "Retained"} <= {event.reason for event in env.events}
 
 
+@pytest.mark.slow
 async def test_deleting_only_the_instance_keeps_its_clients(env: Harness) -> None:
     id, secret = await create_client_and_group(env)
     await env.client.delete(INSTANCE.resource, INSTANCE_KEY)

@@ -30,7 +30,7 @@ from .scenarios import (
     state,
 )
 
-pytestmark = [pytest.mark.case("PIDX1", "PIDX2", "P5"), pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.slow, pytest.mark.case("PIDX1", "PIDX2", "P5"), pytest.mark.timeout(900)]
 STEPS: tuple[Step, ...] = (
     scenarios.created,
     scenarios.created_with_features,

@@ -87,6 +87,7 @@ async def test_new_revisions_do_not_extend_the_overlap(env: Harness, spec: dict[
     assert len(env.server_client().secrets) == 1
 
 
+@pytest.mark.slow
 @each_mode
 @pytest.mark.parametrize("old", ["olds" + OLD, OLD], ids=["other", "alike"])
 @pytest.mark.case("PIDS13", "PIDD2")

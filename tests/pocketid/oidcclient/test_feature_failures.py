@@ -170,6 +170,7 @@ async def test_partially_applied_grant_is_reported(env: Harness) -> None:
     assert grants(env)[id] == (False, True, set(), {kept.id, lost.id})
 
 
+@pytest.mark.slow
 async def test_partially_applied_grant_is_resent_hourly(env: Harness) -> None:
     id = await env.create_api("orders", AUDIENCE, "read", "write")
     env.fake.store.apis[id].permissions.pop()

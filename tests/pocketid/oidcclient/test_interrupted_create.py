@@ -143,6 +143,7 @@ async def test_recorded_id_is_deleted_without_a_lookup(tenant_env: Harness) -> N
     assert [item.method for item in tenant_env.fake.journal] == ["DELETE"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec", [MODES["kept"], {**MODES["kept"], "clientID": "wiki-app"}], ids=["generated", "declared"]
 )
@@ -160,6 +161,7 @@ async def test_deletion_after_a_crash_during_creation_leaves_no_client(tmp_path:
     raise AssertionError("creation takes more writes than expected")
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(900)
 async def test_deletion_recovers_from_every_crash_point(tmp_path: Path) -> None:
     async def begun(env: Harness) -> None:

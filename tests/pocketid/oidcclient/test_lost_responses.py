@@ -15,7 +15,7 @@ from .harness import KEY, Harness, sync_cache
 from .login_checks import check_logins
 from .scenarios import Step, assert_stored_secret_works, harness_factory, state
 
-pytestmark = pytest.mark.timeout(900)
+pytestmark = [pytest.mark.timeout(900), pytest.mark.slow]
 STEPS: tuple[Step, ...] = (
     scenarios.created_with_features,
     scenarios.features_removed,

@@ -132,6 +132,7 @@ async def test_moving_back_after_storing_generates_a_new_secret(servers: Servers
     assert len(servers.fakes["pocketid"].store.clients.popitem()[1].secrets) == 1
 
 
+@pytest.mark.slow
 async def test_declared_secret_is_pushed_once_per_instance(tmp_path: Path) -> None:
     async with three_servers(tmp_path) as servers:
         await servers.env.set_secret("source", value="prod-secret-value-0004")
@@ -233,6 +234,7 @@ async def test_intermediate_client_with_a_lost_response_is_deleted(tmp_path: Pat
         assert not [event for event in servers.env.events if event.reason == "ClientOrphaned"]
 
 
+@pytest.mark.slow
 async def test_unavailable_intermediate_server_delays_the_end_of_a_move(
     tmp_path: Path,
 ) -> None:
@@ -334,6 +336,7 @@ async def _is_deleted(servers: Servers) -> None:
     await servers.env.client.delete(KIND.resource, KEY)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [_moves_on, _moves_back, _is_deleted], ids=lambda step: step.__name__.strip("_"))
 async def test_redirected_move_recovers_from_every_crash_point(
     tmp_path: Path, step: Callable[[Servers], Awaitable[None]]
@@ -341,12 +344,14 @@ async def test_redirected_move_recovers_from_every_crash_point(
     assert await every_crash_point(_factory(tmp_path, step), _drive, _state) >= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("spec", [{}, {"clientID": "wiki-app"}], ids=["generated", "declared"])
 async def test_move_with_storing_disabled_recovers_from_every_crash_point(tmp_path: Path, spec: dict[str, Any]) -> None:
     kept = {"secret": {"storeClientSecret": False}, **spec}
     assert await every_crash_point(_factory(tmp_path, _moves, **kept), _drive, _state) >= 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kept", [False, True], ids=["own", "kept"])
 async def test_move_redirected_after_a_crash_leaves_no_client_behind(tmp_path: Path, kept: bool) -> None:
     for allowed in itertools.count():

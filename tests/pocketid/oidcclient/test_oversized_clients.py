@@ -45,6 +45,7 @@ async def test_ordinary_client_needs_only_the_list(env: Harness) -> None:
     await env.verified_secret()
 
 
+@pytest.mark.slow
 async def test_oversized_client_is_fetched_individually_and_reconciled(env: Harness) -> None:
     key = HEAVY[0]
     id = (await env.client.get(KIND.resource, key))["status"]["clientID"]
@@ -61,6 +62,7 @@ async def test_oversized_client_is_fetched_individually_and_reconciled(env: Harn
     assert id not in env.fake.store.clients
 
 
+@pytest.mark.slow
 async def test_oversized_client_is_adopted_by_name(env: Harness) -> None:
     add_server_client(env, "by-hand", name="by-hand", callbackURLs=URLS)
     await env.create("by-hand", callbackUrls=None)

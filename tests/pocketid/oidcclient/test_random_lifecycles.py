@@ -32,6 +32,8 @@ from moorage.pocketid.types.instance import KIND as INSTANCE
 
 from .harness import INSTANCE_KEY, NAMESPACE, SECRET, Harness, harness
 
+pytestmark = pytest.mark.slow
+
 MARK = "pocketid.internal/client-secret-mark"
 REF = {"name": "source", "key": "value"}
 LONG = "prod-declared-value-that-is-long-enough-for-a-digest"

@@ -31,6 +31,8 @@ from moorage.pocketid.types.oidcclient import KIND
 from .harness import CALLBACK, INSTANCE_KEY, NAMESPACE, SECRET, Harness, harness
 from .tenants import create_in, create_namespaces
 
+pytestmark = pytest.mark.slow
+
 NAMES = (INSTANCE_KEY.name, "second", "third")
 SPACES = (NAMESPACE, "team")
 SOURCE, VALUE = {"name": "source", "key": "value"}, "prod-value-long-enough-1"

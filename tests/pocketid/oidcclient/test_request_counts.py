@@ -92,6 +92,7 @@ async def test_declared_id_with_storing_disabled_takes_an_extra_status_write(env
         assert kubernetes_writes(env)["PATCH", "pocketidoidcclients/status"] == 2
 
 
+@pytest.mark.slow
 async def test_ten_clients_share_the_list(env: Harness) -> None:
     """Creation timestamps have whole seconds, so the list may be refreshed once per second of creation."""
     async with running(env) as clock:
@@ -125,6 +126,7 @@ async def test_resync_reads_only_features_missing_from_the_list(env: Harness, na
         assert reads == ({("GET", "secrets"): 1} if "clientSecretRef" in spec else {})
 
 
+@pytest.mark.slow
 async def test_steady_state_lists_once_per_resync(env: Harness) -> None:
     """The 101 clients take two pages, and a resync runs every two minutes."""
     names = [f"app-{number:03}" for number in range(101)]

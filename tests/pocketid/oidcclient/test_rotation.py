@@ -232,6 +232,7 @@ ZONES = st.sampled_from([ZoneInfo(name) for name in ("UTC", "Europe/Berlin", "Am
 CHANGES = st.sampled_from(["2026-03-27", "2026-10-23", "2026-03-06", "2026-11-01", "2026-04-03", "2026-07-10"])
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDR3", "PIDR6", "PIDX9")
 @settings(max_examples=12, deadline=None)
 @given(

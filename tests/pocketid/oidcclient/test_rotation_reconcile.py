@@ -202,6 +202,7 @@ async def secrets_after(env: Harness, moment: str, *names: str) -> list[int]:
     return [len(values) for values in env.fake.issued_secrets.values()]
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDR9")
 async def test_short_window_is_shared_round_robin(env: Harness) -> None:
     """The clients are reconciled in the same order every night."""
@@ -284,6 +285,7 @@ async def test_rotation_metrics_are_dropped_when_rotation_is_disabled(env: Harne
     assert REGISTRY.get_sample_value("pocketid_operator_oidcclient_rotation_enabled", labels) is None
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDX9")
 @pytest.mark.parametrize(
     ("night", "opens"),
@@ -353,6 +355,7 @@ async def test_overlap_starts_at_replacement_regardless_of_age(env: Harness) -> 
     assert await rejected(env, second)
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDR9", "PIDS13")
 async def test_overlap_equal_to_the_interval_keeps_two_secrets(env: Harness) -> None:
     await create_ready_client(env, clientSecretRotation=HOURLY, clientSecretOverlap="1h")

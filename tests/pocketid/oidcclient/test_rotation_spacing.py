@@ -31,6 +31,7 @@ async def reconcile_concurrently(env: Harness, time: str) -> None:
         await asyncio.gather(*(reconciler(Key(NAMESPACE, name)) for name in NAMES))
 
 
+@pytest.mark.slow
 async def test_one_of_several_due_clients_rotates_per_spacing(env: Harness) -> None:
     await create_spaced_clients(env, *NAMES)
     for time, desired in (("13:05:00", 1), ("13:30:00", 1), ("13:40:00", 2)):

@@ -39,6 +39,7 @@ async def ready_statuses(env: Harness, *names: str) -> list[str]:
 # --- back-off
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "status", "code"),
     [
@@ -79,6 +80,7 @@ async def test_edited_resource_is_retried_immediately(env: Harness) -> None:
         assert (await env.ready_status())[0] == "True/Reconciled"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", [2.0, 60.0, 3600.0])
 async def test_recovers_within_seconds_of_an_outage(env: Harness, outage: float) -> None:
     async with running(env) as clock:
@@ -115,6 +117,7 @@ async def test_transient_error_recovers_within_its_own_duration(env: Harness, me
 # --- rate limits
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDX15", "PIDC8")
 async def test_rate_limit_pauses_all_clients_without_backoff(env: Harness) -> None:
     names = [f"app-{number}" for number in range(30)]
@@ -154,6 +157,7 @@ async def test_rate_limited_write_is_retried_after_retry_after(env: Harness) -> 
 # --- concurrent changes
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDX13")
 async def test_rotated_api_key_is_reported_and_picked_up_from_the_secret(env: Harness) -> None:
     async with running(env) as clock:

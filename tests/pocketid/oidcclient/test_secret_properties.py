@@ -167,6 +167,7 @@ VALUES = ("prod-declared-value-1", "prod-declared-value-2", "test-declared-value
 DAY = timedelta(days=1)
 
 
+@pytest.mark.slow
 @pytest.mark.case("PIDS13", "PIDX1")
 @settings(max_examples=100, deadline=None, derandomize=True, suppress_health_check=[HealthCheck.large_base_example])
 @given(

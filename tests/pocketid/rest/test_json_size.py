@@ -70,6 +70,7 @@ def test_estimate_covers_non_ascii_strings(text: str, escaped: bool) -> None:
     assert decoded_size(body) >= taken_by(body)
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.lists(st.sampled_from(["a", '"', "\\", "u0026", "\u00e9", "\u20ac", EMOJI])).map("".join), min_size=1),
     st.booleans(),

@@ -89,6 +89,7 @@ _READERS = [
 ]
 
 
+@pytest.mark.slow
 @given(st.sampled_from(_READERS), _JSON)
 def test_any_json_parses_or_raises_invalid_response(reader: Any, answer: Any) -> None:
     with suppress(InvalidResponse):
