@@ -71,13 +71,26 @@ async def test_filters_take_names(service, listed, user, alice):
 
 
 async def test_unknown_values_are_errors(listed, alice):
-    for option in ("--grantor", "--project", "--client", "--workload"):
+    for option in ("--grantor", "--project", "--client"):
         for value in ("nobody", "''"):
             with pytest.raises(REFUSED, match=f"^({option}|--service): "):
                 await listed(f"{option} {value}", alice)
 
     with pytest.raises(REFUSED, match="--grantor: no user"):
         await listed(f"--grantor {alice.project_id}")
+    with pytest.raises(REFUSED, match="--workload: is empty"):
+        await listed("--workload ''", alice)
+
+
+async def test_scripts_can_confirm_that_no_grant_is_left(service, cloud, listed, user, alice):
+    await service.grant(alice)
+    cloud.call("DELETE", f"/users/{user.id}")
+
+    assert await listed(f"--grantor {user.id}") == []
+    assert await listed("--workload stopped", alice) == []
+
+    _, warnings = await run(service, alice, "list --workload stopped")
+    assert warnings.startswith("Warning: --workload: ")
 
 
 @pytest.mark.parametrize("listed", ["openstack"], indirect=True)

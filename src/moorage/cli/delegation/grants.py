@@ -37,15 +37,18 @@ def _list_query(cloud: Cloud, filters: JsonObject, received: bool) -> JsonObject
     query = filters | visible
 
     if "grantor_user_id" in query:
-        query["grantor_user_id"] = lookup.user("--grantor", query["grantor_user_id"])
+        query["grantor_user_id"] = lookup.for_filter(lookup.user, "--grantor", query["grantor_user_id"])
     if "grantee_client_id" in query:
-        query["grantee_client_id"] = lookup.service("--client", query["grantee_client_id"])
+        query["grantee_client_id"] = lookup.for_filter(lookup.service, "--client", query["grantee_client_id"])
 
     if "workload" in query:
         query["project_id"], query["workload"] = lookup.workload(query["workload"], query.get("project_id"), None)
-        lookup.require_workload(query["project_id"], query["workload"])
+        lookup.check_workload(query["project_id"], query["workload"])
     elif "project_id" in query:
-        query["project_id"] = lookup.project("--project", query["project_id"])
+        query["project_id"] = lookup.for_filter(lookup.project, "--project", query["project_id"])
+
+    for warning in lookup.warnings:
+        print_warning(warning)
     return given(query)
 
 

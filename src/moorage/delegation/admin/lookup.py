@@ -66,6 +66,17 @@ class Lookup:
         self._session = session
         self._listing = listing
         self._grant_query = grants
+        self.warnings: list[str] = []
+
+    def for_filter(self, find: Callable[[str, str], str], option: str, text: str) -> str:
+        """Only warn about the ID of something deleted. Scripts list its grants to confirm that none is left."""
+        try:
+            return find(option, text)
+        except Unknown as unknown:
+            if not looks_like_id(text) or self._is_user_or_project(text):
+                raise
+            self.warnings.append(f"{option}: {unknown.problem}")
+            return text
 
     def user(self, option: str, text: str) -> str:
         return self._find(option, "user", text)
@@ -107,10 +118,19 @@ class Lookup:
 
         return next(iter(project_ids), default_project_id), name
 
-    def require_workload(self, project_id: str | None, name: str) -> None:
+    def check_workload(self, project_id: str | None, name: str) -> None:
+        """A workload exists only through its grants, so a misspelled name looks like one that has none."""
+        if not name:
+            raise Unresolved("--workload", "is empty", "Give a name")
         if not self._has_grant(workload=name, project_id=project_id):
             where = f" on project {project_id}" if project_id else ""
-            raise Unknown("--workload", f"you can see no grant of {name!r}{where}", "List all grants for the names")
+            self.warnings.append(f"--workload: you can see no grant of {name!r}{where}. List all grants for the names")
+
+    def _is_user_or_project(self, id: str) -> bool:
+        for collection in ("users", "projects"):
+            with suppress(BadRequest, Forbidden, NotFound):
+                return bool(self._read(f"{collection}/{id}"))
+        return False
 
     def _find(self, option: str, kind: str, text: str) -> str:
         if not text:

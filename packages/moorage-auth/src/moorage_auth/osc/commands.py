@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, TextIO
 
 from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden, NotFound
 from osc_lib.cli.format_columns import DictColumn, ListColumn
@@ -49,24 +49,26 @@ def _find_user(client: Client, text: str | None) -> str | None:
 
 
 @_resolving_names()
-def _grant_filters(client: Client, arguments: argparse.Namespace) -> Json:
+def _grant_filters(client: Client, arguments: argparse.Namespace, stderr: TextIO) -> Json:
     visible = {"role": "grantee" if arguments.received else None}
     lookup = client.lookup(visible)
     filters = visible | {"enabled": arguments.enabled}
 
     if arguments.service is not None:
-        filters["grantee_client_id"] = lookup.service("--service", arguments.service)
+        filters["grantee_client_id"] = lookup.for_filter(lookup.service, "--service", arguments.service)
     if arguments.grantor is not None:
-        filters["grantor_user_id"] = lookup.user("--grantor", arguments.grantor)
+        filters["grantor_user_id"] = lookup.for_filter(lookup.user, "--grantor", arguments.grantor)
     if arguments.domain is not None:
-        filters["domain_id"] = lookup.domain("--domain", arguments.domain)
+        filters["domain_id"] = lookup.for_filter(lookup.domain, "--domain", arguments.domain)
 
     if arguments.workload is not None:
         current = client.session.get_project_id()
         filters["project_id"], filters["workload"] = lookup.workload(arguments.workload, arguments.project, current)
-        lookup.require_workload(filters["project_id"], filters["workload"])
+        lookup.check_workload(filters["project_id"], filters["workload"])
     elif arguments.project is not None:
-        filters["project_id"] = lookup.project("--project", arguments.project)
+        filters["project_id"] = lookup.for_filter(lookup.project, "--project", arguments.project)
+
+    stderr.writelines(f"Warning: {warning}.\n" for warning in lookup.warnings)
     return filters
 
 
@@ -233,7 +235,7 @@ class ListGrants(command.Lister):
 
     def take_action(self, parsed_args: argparse.Namespace) -> Table:
         client = _client(self.app)
-        grants = client.grants(**_grant_filters(client, parsed_args))
+        grants = client.grants(**_grant_filters(client, parsed_args, self.app.stderr))
 
         columns = ["ID", "Grantee", "Project ID", "Roles", "Enabled", "Expires At"]
         if parsed_args.long:
