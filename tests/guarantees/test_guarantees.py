@@ -16,7 +16,7 @@ from .faults import Typo
 from .subject import Guarantee
 
 SUBJECTS = (*keystone.SUBJECTS, *cinder.SUBJECTS, *pocketid.SUBJECTS, *delegation.SUBJECTS)
-REFERENCE = re.compile(r"\w+Refs?|valueFrom|instanceSelector|existingClaim")
+REFERENCE = re.compile(r"\w+Refs?|valueFrom|instanceSelector|existingClaim|allowedOIDCClients")
 
 
 def scenarios(subjects):
