@@ -37,9 +37,12 @@ class _Span(NamedTuple):
 
 _WORDS: Final = (
     r"passw(?:or)?d|pwd|passphrase|passcode|secret|token|credentials?|authorization|cookie|otp|verifier"
+    r"|(?:\b|_|bind|root|admin|user)(?:pw|psk)\b"
     r"|(?:private|encryption|access|secret|signing|license|api|fernet|user|fixed|hmac|customer|swift)[_.-]?key"
 )
-_NAME_END: Final = rf"(?:(?:{_WORDS})s?\d*(?:_value|_hash)?|(?:secret|token)_id|_pass|_jwt|transport_url|connection)"
+_NAME_END: Final = (
+    rf"(?:(?:{_WORDS})s?\d*(?:_value|_hash)?|(?:secret|token)_id|(?:\b|_)pass|_jwt|transport_url|connection)"
+)
 """The end of a name whose value is secret. References such as `secretName` do not match."""
 _INLINE_VALUE: Final = "value"
 """The alternative to `valueFrom`, in our kinds and in container environments."""
