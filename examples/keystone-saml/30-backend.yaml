@@ -25,6 +25,9 @@ spec:
         - type: HTTP_MELLON_USERNAME
         - type: HTTP_MELLON_GROUPS
         - type: HTTP_MELLON_SUBJECT
+        # A missing attribute can arrive empty, and Keystone would then use the name as the ID.
+        - type: HTTP_MELLON_SUBJECT
+          notAnyOf: [""]
         - type: HTTP_MELLON_IDP
           anyOneOf:
             - https://127.0.0.11:8443/realms/corp

@@ -85,6 +85,7 @@ def test_claim_options_override_a_claims_file(moorage: Run, valid_backend: Path)
     done = moorage("mapping", "test", valid_backend, "--claims", "-", *words, given=lines)
     assert done.returncode == 0, done.stderr
     assert "user: eve (ephemeral), domain corp" in done.stdout
+    assert "unique ID: eve " in done.stdout
     assert "groups: a in domain corp, b in domain corp" in done.stdout
 
 

@@ -55,7 +55,8 @@ def log_in(spec, name, subject, issuer=None):
 
     rules = rules_of(spec)
     keys = {entry["type"] for rule in rules for entry in rule["remote"]}
-    return login(rules, {key: value for key in keys if (value := claims[bare_name(key).lower()])})
+    values = {key: claims[bare_name(key).lower()] for key in keys}
+    return login(rules, {key: value for key, value in values.items() if value is not None})
 
 
 def test_account_follows_the_subject(spec):
@@ -66,6 +67,9 @@ def test_account_follows_the_subject(spec):
 
 def test_login_without_a_subject_is_refused(spec):
     assert log_in(spec, "kim", None).failure.code == 401
+
+    if spec.saml:  # the proxy forwards a missing attribute as an empty one
+        assert log_in(spec, "kim", "").failure.code == 401
 
 
 @pytest.mark.parametrize(

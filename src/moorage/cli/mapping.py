@@ -110,6 +110,8 @@ def _identity(mapped: Mapped, domain: str) -> Iterator[str]:
     user = mapped.user
     where = _domain(user.get("domain")) or domain or "that of the identity provider"
     yield f"user: {user.get('name') or user.get('id')} ({user['type']}), domain {where}"
+    if user["type"] == "ephemeral" and (unique_id := user.get("id") or user.get("name")):
+        yield f"unique ID: {unique_id} (logins with the same one share an account)"
     if mapped.ignored:
         yield f"note: {len(mapped.ignored)} more users were given and are ignored: the first counts"
     groups = dict.fromkeys(f"{group['name']} in domain {_domain(group['domain'])}" for group in mapped.group_names)

@@ -247,7 +247,11 @@ async def test_tampered_session_cookie_is_refused(env: StandaloneKeystone) -> No
 
 # --- assertions
 
-REFUSED = [fault for fault in SamlFault if fault.name not in ("NONE", "UNSOLICITED", "COMMENTED", "ENCRYPTED_MGF1P")]
+REFUSED = [
+    fault
+    for fault in SamlFault
+    if fault.name not in ("NONE", "UNSOLICITED", "NO_SUBJECT", "COMMENTED", "ENCRYPTED_MGF1P")
+]
 
 
 @pytest.mark.parametrize("fault", REFUSED, ids=lambda fault: fault.name.lower())

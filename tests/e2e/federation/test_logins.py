@@ -79,6 +79,12 @@ async def test_assertion_encrypted_with_mgf1p_is_accepted(env: StandaloneKeyston
     assert (await env.token_details(await env.token_of(CORP)))["user"]["name"] == "carol"
 
 
+async def test_assertion_without_a_subject_is_refused(env: StandaloneKeystone) -> None:
+    env.idp.realm(CORP).fault = SamlFault.NO_SUBJECT
+    page = await env.sign_in(env.new_browser(), CORP)
+    assert (page.status, page.token) == (401, "")
+
+
 async def test_new_oidc_signing_key_is_accepted(env: StandaloneKeystone) -> None:
     """An unknown OIDC key ID reloads the key set without a restart."""
     env.idp.realm(ACME).rotate()

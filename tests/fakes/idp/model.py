@@ -97,6 +97,7 @@ class SamlFault(Enum):
     WRAPPED_SIBLING = "a forged assertion stands before the signed one"
     WRAPPED_INSIDE = "the signed assertion stands inside the forged one's signature"
     WRAPPED_EXTENSIONS = "the signed assertion stands in the response's extensions"
+    NO_SUBJECT = "valid, but without the attribute subject"
     COMMENTED = "a comment stands inside the user name"
     ENCRYPTED_OAEP11 = "encrypted, key transport rsa-oaep of xmlenc 1.1, as Keycloak does by default"
     ENCRYPTED_MGF1P = "encrypted, key transport rsa-oaep-mgf1p"

@@ -79,6 +79,9 @@ def assertion(realm: Realm, entity: str, provider: ServiceProvider, user: User, 
     audience = "https://elsewhere.example" if fault is SamlFault.OTHER_AUDIENCE else provider.entity_id
     recipient = "https://elsewhere.example/acs" if fault is SamlFault.OTHER_RECIPIENT else provider.acs
     answers = "" if fault is SamlFault.UNSOLICITED else f' InResponseTo="{request_id}"'
+    subject = (
+        f'<a:Attribute Name="subject"><a:AttributeValue>{escape(user.claims["sub"])}</a:AttributeValue></a:Attribute>'
+    )
     name = escape(user.name)
     if fault is SamlFault.COMMENTED:
         name = f"{name[:2]}<!-- -->{name[2:]}"
@@ -94,7 +97,7 @@ def assertion(realm: Realm, entity: str, provider: ServiceProvider, user: User, 
         "<a:AuthnContextClassRef>urn:oasis:names:tc:SAML:2.0:ac:classes:Password</a:AuthnContextClassRef>"
         "</a:AuthnContext></a:AuthnStatement><a:AttributeStatement>"
         f'<a:Attribute Name="username"><a:AttributeValue>{name}</a:AttributeValue></a:Attribute>'
-        f'<a:Attribute Name="subject"><a:AttributeValue>{escape(user.claims["sub"])}</a:AttributeValue></a:Attribute>'
+        f"{'' if fault is SamlFault.NO_SUBJECT else subject}"
         f'<a:Attribute Name="groups">{groups}</a:Attribute></a:AttributeStatement></a:Assertion>'
     )
 
