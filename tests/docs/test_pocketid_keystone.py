@@ -31,7 +31,7 @@ from tests.fakes.pocketid.probes import log_in
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.acceptance, pytest.mark.e2e, pytest.mark.timeout(900)]
 
 EXAMPLE = "examples/pocketid-keystone"
 NAME = "people"

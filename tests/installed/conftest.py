@@ -1,6 +1,7 @@
 """Installations outside the checkout that ignore the lock files. `make installed` runs these tests."""
 
 import contextlib
+import fcntl
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,12 +24,18 @@ def wheels(tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
-def newest(wheels, tmp_path_factory):
-    """Both wheels, with the dependencies that plain pip chooses today."""
-    venv = tmp_path_factory.mktemp("newest")
-    run(sys.executable, "-m", "venv", venv)
-    extras = f"{wheels['moorage-auth']}[{','.join(EXTRAS)}]"
-    run(venv / "bin/pip", "install", wheels["moorage"], extras, cwd=venv, env=user_environment())
+def newest(wheels, tmp_path_factory, worker_id):
+    """Both wheels, with the dependencies that plain pip chooses today. The workers of one session share it."""
+    base = tmp_path_factory.getbasetemp()
+    venv = (base if worker_id == "master" else base.parent) / "newest"
+
+    with venv.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (venv / ".ready").exists():
+            run(sys.executable, "-m", "venv", venv)
+            extras = f"{wheels['moorage-auth']}[{','.join(EXTRAS)}]"
+            run(venv / "bin/pip", "install", wheels["moorage"], extras, cwd=venv, env=user_environment())
+            (venv / ".ready").touch()
     return venv
 
 

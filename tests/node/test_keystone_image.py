@@ -94,6 +94,7 @@ async def request(address: str, method: str, path: str, body: JsonObject | None 
     return int(head_text.split()[1]), json.loads(text or b"{}")
 
 
+@pytest.mark.acceptance
 async def test_keystone_migrates_bootstraps_and_issues_a_token(keystone: Machine) -> None:
     client = keystone.client
     await client.create(CONFIG_MAPS, meta("ConfigMap", "config", data={"keystone.conf": CONFIG}))

@@ -4,7 +4,7 @@ import pytest
 
 from moorage.demo.servers.ceph import ceph
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance]
 
 
 def test_a_user_keeps_its_images_across_restarts_and_key_rotation(tmp_path):

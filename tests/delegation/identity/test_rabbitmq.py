@@ -68,7 +68,7 @@ def deleted(kind, id):
     return json.dumps({"event_type": f"identity.{kind}.deleted", "payload": {"resource_info": id}}).encode()
 
 
-@pytest.mark.parametrize("format", ["cadf", "basic"])
+@pytest.mark.parametrize("format", ["cadf", pytest.param("basic", marks=pytest.mark.acceptance)])
 async def test_changes_in_keystone_disable_grants_without_a_redemption(broker, options, logged, tmp_path, format):
     async def assert_disabled(user, reason):
         def state():

@@ -120,6 +120,7 @@ async def test_new_signing_key_is_accepted_at_once(env: StandaloneWithKeycloak) 
     assert (await env.bearer(await env.provider.token(ACME, "alice", "cli"))).status == 201
 
 
+@pytest.mark.acceptance
 async def test_keycloak_outage_blocks_only_new_federated_logins(
     env: StandaloneWithKeycloak,
 ) -> None:

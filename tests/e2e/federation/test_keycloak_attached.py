@@ -28,7 +28,7 @@ from tests.real.keycloak import Keycloak, keycloak, redirect
 
 from moorage.kube import resources
 
-pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.acceptance, pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
 KEYCLOAK = "127.0.0.11"
 ALLOWED = ("--federation-metadata-allow-cidrs", f"{KEYCLOAK}/32")
 PROVIDERS = (ACME, CORP)
@@ -45,7 +45,7 @@ def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Keycloak]:
         yield served
 
 
-@pytest.fixture(scope="module", params=[pytest.param("one-machine", marks=pytest.mark.acceptance), "kube-apiserver"])
+@pytest.fixture(scope="module", params=["one-machine", "kube-apiserver"])
 def machine(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, provider: Keycloak
 ) -> Iterator[FederatedMachine]:
@@ -96,7 +96,6 @@ async def test_lifecycle_with_fetched_metadata(
 
 
 @pytest.mark.parametrize("machine", ["one-machine"], indirect=True)
-@pytest.mark.acceptance
 async def test_long_issuers_pkce_and_uri_named_attributes(
     machine: FederatedMachine, api: Cloud, env: FederatedKeystone, provider: Keycloak
 ) -> None:

@@ -21,7 +21,7 @@ from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.instance import PORT
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
-pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.acceptance, pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
 NAMESPACE = "identity"
 
 

@@ -157,6 +157,7 @@ async def test_server_is_adopted_after_a_crash_without_a_rollout(moorage_up: Mac
         assert await _login(again) == 200
 
 
+@pytest.mark.acceptance
 async def test_recreated_instance_reuses_the_data_and_key(api: Cloud) -> None:
     before = await _credentials(api)
     stored = await api.client.get(INSTANCE.resource, api.key("main"))

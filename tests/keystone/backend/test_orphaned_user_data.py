@@ -20,7 +20,7 @@ from tests.real.directory import Directory, slapd
 from tests.real.keystone import PASSWORD, Keystone, keystone, manage
 
 ROOT = Path(__file__).parents[3]
-pytestmark = [pytest.mark.e2e, pytest.mark.case("C20")]
+pytestmark = [pytest.mark.acceptance, pytest.mark.e2e, pytest.mark.case("C20")]
 
 DOMAIN_FILE = """\
 [identity]
