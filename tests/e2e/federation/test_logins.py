@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import pytest
+from tests.e2e.federation import manifests
 from tests.e2e.federation.federated_keystone import ACME, BETA, CORP, REDIRECT
 from tests.e2e.federation.standalone import StandaloneKeystone
 from tests.fakes.idp import SamlFault
+
+from moorage.keystone.backend.federation.desired import rules_of
+from moorage.keystone.types.backend import KIND
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 
@@ -79,7 +83,23 @@ async def test_assertion_encrypted_with_mgf1p_is_accepted(env: StandaloneKeyston
     assert (await env.token_details(await env.token_of(CORP)))["user"]["name"] == "carol"
 
 
+@pytest.fixture
+async def example_rules(env):
+    """Use the SAML example's rules in place of the shared deployment's, which identify users by name."""
+    *_, backend = manifests.backends(env.idp)[CORP]
+    path = f"/OS-FEDERATION/mappings/{CORP}"
+
+    async with env.administrator() as admin:
+        shared = (await admin.call("GET", path))["mapping"]["rules"]
+        await admin.call("PATCH", path, {"mapping": {"rules": rules_of(KIND.parse(backend).spec)}})
+        yield
+        await admin.call("PATCH", path, {"mapping": {"rules": shared}})
+
+
+@pytest.mark.usefixtures("example_rules")
 async def test_assertion_without_a_subject_is_refused(env: StandaloneKeystone) -> None:
+    assert await env.token_of(CORP)
+
     env.idp.realm(CORP).fault = SamlFault.NO_SUBJECT
     page = await env.sign_in(env.new_browser(), CORP)
     assert (page.status, page.token) == (401, "")
