@@ -14,7 +14,7 @@ from tests.docs.commands import PAGES, ROOT
 from tests.e2e.cloud import cloud
 from tests.keystone.external import federated as external
 
-from moorage.app.keystone_manage import manage_job
+from moorage.app.manage import manage_job
 from moorage.app.systems import KINDS
 from moorage.keystone.service.federation.pods import Sidecar, federated
 from moorage.keystone.service.pods import Mounts, api_template
@@ -190,7 +190,7 @@ def test_the_manage_job_has_the_domain_files_but_no_proxy_probes_or_api_label():
     plain = api_template(keystone, Mounts("config", "domains"), "connection")
     served = federated(keystone, plain, Sidecar("proxy", "federation", ()))
 
-    template = manage_job(keystone, {"spec": {"template": served}}, ["doctor"])["spec"]["template"]
+    template = manage_job(keystone.instance, {"spec": {"template": served}}, ["doctor"])["spec"]["template"]
 
     pod = template["spec"]
     [container] = pod["containers"]

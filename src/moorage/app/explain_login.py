@@ -37,7 +37,7 @@ from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.clusters.proxy import ProxiedHttp
 
 from .credentials import read_credentials
-from .keystone_lookup import find_keystone
+from .service_lookup import find_keystone
 
 _T = TypeVar("_T")
 _MAX_NAME: Final = 255

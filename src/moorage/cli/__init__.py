@@ -57,6 +57,7 @@ _GROUPS = {
     },
     "Service Commands": {
         "keystone": ("keystone", "Use, audit, import or administer a Keystone."),
+        "cinder": ("cinder", "Audit or administer a Cinder, or explain a failed volume."),
         "delegation": ("delegation", "Run and administer the service delegation API."),
         "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
     },

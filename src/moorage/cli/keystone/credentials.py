@@ -57,7 +57,7 @@ def command(
     from moorage.app.credentials import CloudEntry, clouds_yaml, openrc, read_credentials
     from moorage.app.device_login import DeviceOptions, device_entry, read_public_base
     from moorage.app.explain_login import find_backend
-    from moorage.app.keystone_lookup import find_keystone
+    from moorage.app.service_lookup import find_keystone
     from moorage.keystone.backend.holds.identity_gate import gate
 
     options = DeviceOptions(project, project_domain, ca_file, id_token)

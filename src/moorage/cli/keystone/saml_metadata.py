@@ -29,7 +29,7 @@ def command(
     Example:  moorage keystone saml-metadata -n openstack > sp-metadata.xml
     """
     from moorage.app.get import value_of
-    from moorage.app.keystone_lookup import find_keystone
+    from moorage.app.service_lookup import find_keystone
     from moorage.core.errors import RefusedError
     from moorage.core.meta import Key
     from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX

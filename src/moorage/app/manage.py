@@ -1,4 +1,4 @@
-"""Run `keystone-manage` once, in a Job derived from a Keystone's Deployment."""
+"""Run a management command once, in a Job derived from a service's Deployment."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from contextlib import suppress
 from moorage.core.errors import ExternalError, MoorageError, RefusedError
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject, Key, key_of
-from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CORE_EVENTS, DEPLOYMENTS, JOBS, PODS
+from moorage.openstack.profile import ServiceInstance
 
 _POLL = 0.25
 _KEPT_SECONDS = 600
@@ -20,12 +20,21 @@ _KEPT_SECONDS = 600
 _SERVER_ONLY = ("args", "ports", "startupProbe", "readinessProbe", "livenessProbe", "lifecycle")
 
 
-def manage_job(keystone: Keystone, deployment: JsonObject, args: Sequence[str]) -> JsonObject:
-    """Build the Job. Its pod lacks the API's component label, so the Service sends it no requests."""
+def manage_job(instance: ServiceInstance, deployment: JsonObject, args: Sequence[str]) -> JsonObject:
+    profile = instance.profile
+    command = [profile.manage_command, f"--config-dir={profile.config_dir}", *args]
+    return derived_job(instance, deployment, profile.name, command)
+
+
+def derived_job(instance: ServiceInstance, deployment: JsonObject, source: str, command: Sequence[str]) -> JsonObject:
+    """Build a Job that runs a command in place of the container named `source`.
+
+    Its pod lacks the component label, so the Service sends it no requests.
+    """
     pod = dict(deployment["spec"]["template"]["spec"])
-    api = next(item for item in pod["containers"] if item["name"] == PROFILE.name)
-    container = {name: value for name, value in api.items() if name not in _SERVER_ONLY}
-    container["command"] = [PROFILE.manage_command, f"--config-dir={PROFILE.config_dir}", *map(literal, args)]
+    server = next(item for item in pod["containers"] if item["name"] == source)
+    container = {name: value for name, value in server.items() if name not in _SERVER_ONLY}
+    container["command"] = [*map(literal, command)]
     setup = [item for item in pod.get("initContainers") or () if item.get("restartPolicy") != "Always"]
     mounted = {mount["name"] for item in [container, *setup] for mount in item.get("volumeMounts") or ()}
     pod |= {
@@ -38,30 +47,36 @@ def manage_job(keystone: Keystone, deployment: JsonObject, args: Sequence[str]) 
     pod.pop("topologySpreadConstraints", None)
     if "affinity" in pod:
         pod["affinity"] = {name: rule for name, rule in pod["affinity"].items() if name != "podAntiAffinity"}
-    template = {"metadata": {"labels": keystone.instance.labels}, "spec": pod}
+    template = {"metadata": {"labels": instance.labels}, "spec": pod}
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
-        "metadata": {"generateName": f"{keystone.metadata.name}-manage-", "namespace": keystone.metadata.namespace},
+        "metadata": {"generateName": f"{instance.name}-manage-", "namespace": instance.owner.key.namespace},
         "spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": _KEPT_SECONDS, "template": template},
     }
 
 
 async def run_manage(
-    client: Client, keystone: Keystone, args: Sequence[str], emit: Callable[[str], None], start_timeout: float
+    client: Client, instance: ServiceInstance, args: Sequence[str], emit: Callable[[str], None], start_timeout: float
 ) -> int:
-    """Run the command, pass each line of its output to `emit`, and return its exit code."""
-    key = Key(keystone.metadata.namespace, keystone.metadata.name)
+    key = instance.owner.key
+    kind = instance.owner.kind
     try:
         deployment = await client.get(DEPLOYMENTS, key)
     except NotFound as error:
-        fix = f"Run `moorage wait Keystone {key.name} -n {key.namespace}` first"
-        raise RefusedError(f"Keystone {key.name}", "has no Deployment yet", fix) from error
+        fix = f"Run `moorage wait {kind} {key.name} -n {key.namespace}` first"
+        raise RefusedError(f"{kind} {key.name}", "has no Deployment yet", fix) from error
 
-    job = key_of(await client.create(JOBS, manage_job(keystone, deployment, args)))
+    return await run_job(client, manage_job(instance, deployment, args), emit, start_timeout)
+
+
+async def run_job(client: Client, manifest: JsonObject, emit: Callable[[str], None], start_timeout: float) -> int:
+    """Run the Job, pass each line of its output to `emit`, delete it, and return its exit code."""
+    [container] = manifest["spec"]["template"]["spec"]["containers"]
+    job = key_of(await client.create(JOBS, manifest))
     try:
         pod = await _started_pod(client, job, start_timeout)
-        async for line in client.logs(pod, container=PROFILE.name, follow=True):
+        async for line in client.logs(pod, container=container["name"], follow=True):
             emit(line)
 
         while True:
@@ -98,7 +113,7 @@ def _state(pod: JsonObject) -> JsonObject:
 
 
 def _raise_if_failed(pod: JsonObject) -> None:
-    """Report a pod that failed without an exit code of keystone-manage, such as when the database is unreachable."""
+    """Report a pod that failed without an exit code of the command, such as when the database is unreachable."""
     status = pod.get("status") or {}
     if status.get("phase") != "Failed":
         return

@@ -1,0 +1,11 @@
+"""The `moorage cinder manage` command."""
+
+from __future__ import annotations
+
+from moorage.cli.manage import manage_command
+
+command = manage_command(
+    "Cinder",
+    inputs="image and configuration",
+    example="moorage cinder manage -n openstack -- service list",
+)
