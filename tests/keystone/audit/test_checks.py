@@ -7,8 +7,9 @@ from tests.keystone.audit.fake_keystone import DEFAULT, rule
 
 from moorage.cli.keystone.audit import command
 from moorage.keystone.audit.checks import find_faults
-from moorage.keystone.audit.findings import KINDS, SEVERITIES
+from moorage.keystone.audit.findings import KINDS
 from moorage.keystone.audit.snapshot import Collection, GroupRef, Snapshot
+from moorage.openstack.audit.findings import SEVERITIES
 
 ACTIVE_DIRECTORY = {"user_enabled_attribute": "userAccountControl", "user_enabled_mask": 2, "user_enabled_default": 512}
 ADMIN = [{"name": "{0}", "roles": [{"name": "Admin"}]}]

@@ -12,7 +12,6 @@ from openstack.config.cloud_region import CloudRegion
 
 from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
 from moorage.keystone.audit.api import Api
-from moorage.keystone.audit.snapshot import Gap
 from moorage.keystone.offboarding.accounts import find_account, read_account, unknown_user
 from moorage.keystone.offboarding.credentials import read_credentials
 from moorage.keystone.offboarding.decide import Action, action_for, deletions, disabling_patch
@@ -21,6 +20,7 @@ from moorage.keystone.offboarding.model import Access, Account, Dependent, Inven
 from moorage.keystone.offboarding.reader import Reader, recording
 from moorage.keystone.offboarding.report import Report
 from moorage.keystone.offboarding.roles import read_roles
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden, NotFound
 from moorage.openstack.identity.requests import quoted
 

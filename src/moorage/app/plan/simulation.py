@@ -19,7 +19,6 @@ from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.http.sessions import Sessions
 from moorage.keystone import backend, external
-from moorage.keystone.audit.snapshot import Gap
 from moorage.keystone.backend.adoption.hand_edits import bypassed_edit
 from moorage.keystone.backend.adoption.policy import reclaims
 from moorage.keystone.backend.caches import SharedProbes
@@ -33,6 +32,7 @@ from moorage.keystone.backend.observe import observe
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.backend.roles.observe_directory import with_directory_roles
 from moorage.keystone.backend.state import BackendState
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.client import Identity, IdentityError, Login, Tokens
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.reconciler import Reconciler

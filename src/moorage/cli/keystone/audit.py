@@ -94,7 +94,7 @@ def command(
     from moorage.keystone.audit.checks import find_faults, find_verdicts
     from moorage.keystone.audit.checks.advisories import check_version
     from moorage.keystone.audit.collect import collect
-    from moorage.keystone.audit.report import Report
+    from moorage.openstack.audit.report import Report
     from moorage.openstack.clouds import open_cloud
 
     check_names({"--keystone": keystone, "--namespace": namespace})
@@ -116,20 +116,22 @@ def command(
         api = Api(region)
         snapshot = collect(api, progress, directories, configs, conf, keystone_version or "")
         failure = _check_headers(api, snapshot, progress) if check_headers else None
-    report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests, find_verdicts(snapshot))
+
+    checks = {id: (verdict.result, verdict.reason) for id, verdict in find_verdicts(snapshot).items()}
+    report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)
     # JSON is ASCII, so that a name from the cloud cannot control the terminal.
     click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
     if out is not None:
         _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out))
     if failure:
         raise failure
-    raise click.exceptions.Exit(int(fail_on != "never" and any(item.reaches(fail_on) for item in report.findings)))
+    raise click.exceptions.Exit(int(report.reaches(fail_on)))
 
 
 def _check_headers(api: Api, snapshot: Snapshot, progress: Callable[[str], None]) -> MoorageError | None:
     """Return a failure instead of raising it, so that the rest of the audit is still reported."""
     from moorage.keystone.audit.header_check import check_headers
-    from moorage.keystone.audit.snapshot import Gap
+    from moorage.openstack.audit.findings import Gap
 
     try:
         check_headers(api, snapshot, progress)

@@ -14,6 +14,7 @@ from typing import Final, TypeVar
 from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import direct_role, role_holders, user_queries
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.directory import enabled_is_text, is_mapped_id
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
@@ -23,7 +24,7 @@ from .canary import MAPPINGS, PROVIDERS, is_canary_mapping, is_canary_provider
 from .checks.providers import restorable_mappings
 from .directories import Directories, try_directories
 from .rules import rule_fault, rules_of, rules_of_provider
-from .snapshot import Collection, Conf, Credential, FederatedUser, Gap, GroupRef, Snapshot, is_admin_role
+from .snapshot import Collection, Conf, Credential, FederatedUser, GroupRef, Snapshot, is_admin_role
 
 MAX_ADMIN_GROUPS: Final = 20
 MAX_ADMINISTRATORS: Final = 50

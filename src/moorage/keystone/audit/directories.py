@@ -13,11 +13,12 @@ from moorage.keystone.backend.ldap.target import split_urls
 from moorage.keystone.backend.state import ProbeResult
 from moorage.keystone.importing.domain_config import options_of
 from moorage.keystone.importing.ldap import LDAP_DRIVERS
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden, IdentityError, ServerFailed, Unreachable
 
 from .api import Api
 from .checks.domains import check_config
-from .snapshot import Gap, Snapshot
+from .snapshot import Snapshot
 
 Directories: TypeAlias = Literal["reachable", "all", "none"]
 

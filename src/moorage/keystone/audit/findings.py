@@ -6,15 +6,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from moorage.keystone.backend.federation import reusable_names
-
-SEVERITIES: Final = ("dangerous", "broken", "verify", "stale")
-"""Most severe first. `verify` marks a danger that depends on something that the API does not show."""
-
-
-class Kind(NamedTuple):
-    severity: str
-    fix: str
-
+from moorage.openstack.audit.findings import Kind
 
 _OFFBOARD: Final = "If the user has left, run `moorage keystone offboard USER`"
 _WITHOUT_RULE: Final = (
@@ -145,6 +137,3 @@ class Finding(NamedTuple):
     @property
     def fix(self) -> str:
         return KINDS[self.id].fix
-
-    def reaches(self, severity: str) -> bool:
-        return SEVERITIES.index(self.severity) <= SEVERITIES.index(severity)

@@ -15,13 +15,14 @@ from itertools import product
 from typing import Final, NamedTuple
 
 from moorage.core.errors import RefusedError
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden
 
 from .api import Api
 from .canary import Canary, delete, temporary_provider
 from .collect import Progress
 from .rules import rules_of
-from .snapshot import Gap, HeaderResults, Snapshot
+from .snapshot import HeaderResults, Snapshot
 
 METHODS: Final = ("mapped", "openid", "saml2", "x509")
 """The login methods that evaluate a mapping. Each accepts any provider and protocol."""

@@ -8,16 +8,9 @@ from typing import Generic, NamedTuple, TypeVar
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import DirectRole
+from moorage.openstack.audit.findings import Gap
 
 _Item = TypeVar("_Item")
-
-
-class Gap(NamedTuple):
-    """Something that the audit did not see. `id` is stable."""
-
-    id: str
-    object: str
-    reason: str
 
 
 @dataclass(slots=True)

@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-from enum import StrEnum
 from typing import NamedTuple
 
+from moorage.openstack.audit.findings import Result
+
 from .findings import Finding
-
-
-class Result(StrEnum):
-    AFFECTED = "affected"
-    NOT_AFFECTED = "not-affected"
-    CANNOT_TELL = "cannot-tell"
 
 
 class Verdict(NamedTuple):

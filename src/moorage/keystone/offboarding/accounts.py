@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.keystone import multi_factor
 from moorage.keystone.audit.api import Api
-from moorage.keystone.audit.snapshot import Gap
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.requests import member, quoted

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.keystone.audit.snapshot import Gap
+from moorage.openstack.audit.findings import Gap
 
 
 class Source(StrEnum):

@@ -9,7 +9,7 @@ from enum import StrEnum
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.keystone.audit.snapshot import Gap
+from moorage.openstack.audit.findings import Gap
 
 from .advice import Remainder, remainders, undo_commands
 from .decide import Action, action_for, deletions

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.snapshot import Gap
+from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.requests import quoted
 
 from .model import Access, Account, Kind, Source

@@ -9,11 +9,12 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.keystone.audit.findings import Finding
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.keystone.audit.verdicts import Result, Verdict, affected, cannot_tell, not_affected
+from moorage.keystone.audit.verdicts import Verdict, affected, cannot_tell, not_affected
 from moorage.keystone.backend.advisories import ADVISORIES, ENABLED_FLAG, Advisory, converts_enabled_flag, first_fixed
 from moorage.keystone.backend.ldap.variant import enabled_flag_warnings
 from moorage.keystone.importing.domain_config import options_of
 from moorage.keystone.importing.ldap import LDAP_DRIVERS
+from moorage.openstack.audit.findings import Result
 from moorage.openstack.releases import version_of_tag
 
 _VERSION: Final = re.compile(r"[2-9]\d\.\d{1,3}\.\d{1,3}(\.dev\d{1,6})?", re.ASCII)

@@ -14,6 +14,7 @@ from moorage.keystone.backend.federation.mapping_validation import check_local, 
 from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.regex_exponential import is_exponential
 from moorage.keystone.mapping.rules import LISTS
+from moorage.openstack.audit.findings import reaches
 
 from . import admin_rules, lint_rules
 
@@ -40,7 +41,7 @@ def _lowered_if_inactive(snapshot: Snapshot, rule: Rule, finding: Finding) -> Fi
     if not snapshot.has_all_routes or any(item.get("enabled") for item in snapshot.providers_of(rule.mapping)):
         return finding
     why = f"applies only if the mapping is used, which no enabled provider does: {finding.message}"
-    if finding.reaches("broken"):
+    if reaches(finding, "broken"):
         return Finding("unused-rule-faulty", rule.label, f"{finding.id} {why}")
     return finding._replace(message=why)
 

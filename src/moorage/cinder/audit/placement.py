@@ -1,0 +1,149 @@
+"""Decide, pool by pool, whether Cinder's default scheduler filters would place a volume."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from moorage.core.listing import join_limited
+
+from .capacity import capacity_of
+from .extra_specs import BACKEND_NAME_KEYS, matches, mismatch
+from .snapshot import Pool, Service, Snapshot, VolumeType, backend_of
+
+
+class Fit(StrEnum):
+    FITS = "fits"
+    BACKEND_NAME = "backend-name"
+    EXTRA_SPEC = "extra-spec"
+    ZONE = "zone"
+    TOO_LARGE = "too-large"
+    OVERSUBSCRIBED = "pool-oversubscribed"
+    FULL = "pool-full"
+    UNREACHABLE = "storage-unreachable"
+    DISABLED = "service-disabled"
+    FROZEN = "service-frozen"
+    DOWN = "service-down"
+    NO_BACKEND = "no-backend"
+
+
+LACKS_ROOM: Final = (Fit.TOO_LARGE, Fit.OVERSUBSCRIBED, Fit.FULL)
+UNAVAILABLE: Final = (Fit.UNREACHABLE, Fit.DISABLED, Fit.FROZEN, Fit.DOWN, Fit.NO_BACKEND)
+
+
+class Request(NamedTuple):
+    type: VolumeType
+    size: int = 1
+    zone: str = ""
+
+
+class Placement(NamedTuple):
+    pool: str
+    """A backend's name if the scheduler lists none of its pools."""
+    fit: Fit
+    reason: str
+
+
+def place(snapshot: Snapshot, request: Request) -> list[Placement]:
+    listed = [next(_on_pool(snapshot, request, pool)) for pool in snapshot.pools or ()]
+    unlisted = [_on_unlisted(snapshot, request, backend) for backend in snapshot.backends_without_pools()]
+    return sorted([*listed, *unlisted])
+
+
+def causes(placements: Sequence[Placement]) -> dict[Fit, str]:
+    """Say why no pool fits, from the pools that came closest. The result is empty if one fits."""
+    found = {placement.fit for placement in placements}
+    if Fit.FITS in found:
+        return {}
+    if not found:
+        return {Fit.NO_BACKEND: "Cinder has no volume service"}
+
+    closest = found.intersection(LACKS_ROOM) or found & {Fit.ZONE} or found & {Fit.EXTRA_SPEC}
+    # The capabilities of an unavailable backend are unknown, so it might have taken the volume.
+    relevant = closest | found.intersection(UNAVAILABLE) or found
+    return {
+        fit: join_limited([f"{item.pool}: {item.reason}" for item in placements if item.fit is fit], 3, "; ")
+        for fit in sorted(relevant)
+    }
+
+
+def room_for(snapshot: Snapshot, pool: Pool, size: int, *, is_thin: bool = True) -> Placement:
+    if pool.capabilities.get("backend_state") == "down":
+        return Placement(pool.name, Fit.UNREACHABLE, "the driver reports that its storage is down")
+
+    capacity = capacity_of(snapshot, pool, is_thin=is_thin)
+    if capacity is None:
+        return Placement(pool.name, Fit.FITS, "the driver does not report its capacity")
+    if capacity.is_full:
+        return Placement(pool.name, Fit.FULL, f"the storage is full, at {capacity.total:.0f} GiB")
+    if size <= capacity.room:
+        return Placement(pool.name, Fit.FITS, f"there is room for {capacity.room} GiB")
+
+    if size > capacity.limit >= 1:
+        return Placement(pool.name, Fit.TOO_LARGE, f"{size} GiB would not fit even if the pool were empty: {capacity}")
+
+    fit = Fit.FULL if capacity.ratio is None else Fit.OVERSUBSCRIBED
+    return Placement(pool.name, fit, f"there is room for {capacity.room} GiB: {capacity}")
+
+
+def absence(services: Sequence[Service]) -> tuple[Fit, str]:
+    """Say why the scheduler lists no pool of the backend that these services run."""
+    running = [service for service in services if service.is_up]
+    if not running:
+        return Fit.DOWN, "the service is down"
+    if any(service.is_schedulable for service in running):
+        return Fit.UNREACHABLE, "the service is up, but has reported no pool to the scheduler"
+    if running[0].is_frozen:
+        return Fit.FROZEN, "the service is frozen, so it creates and deletes no volumes"
+
+    reason = running[0].disabled_reason
+    return Fit.DISABLED, f'the service is disabled ("{reason}")' if reason else "the service is disabled"
+
+
+def _on_pool(snapshot: Snapshot, request: Request, pool: Pool) -> Iterator[Placement]:
+    """Yield each obstacle, starting with those that show that the type is meant for another pool."""
+    specs = request.type.extra_specs
+    for key in sorted(specs, key=lambda key: (key not in BACKEND_NAME_KEYS, key)):
+        if reason := mismatch(key, specs[key], pool.capabilities):
+            yield Placement(pool.name, Fit.BACKEND_NAME if key in BACKEND_NAME_KEYS else Fit.EXTRA_SPEC, reason)
+
+    if reason := _zone_mismatch(request, snapshot.services_of(backend_of(pool.name))):
+        yield Placement(pool.name, Fit.ZONE, reason)
+
+    yield room_for(snapshot, pool, request.size, is_thin=specs.get("provisioning:type") != "thick")
+
+
+def _on_unlisted(snapshot: Snapshot, request: Request, backend: str) -> Placement:
+    services = snapshot.services_of(backend)
+    fit, state = absence(services)
+
+    # A stopped service cannot give its name. Its volumes, or else the name of its section, are the best evidence.
+    name = next((service.backend_name for service in services if service.backend_name), None)
+    has_served_type = name is None and request.type.id in snapshot.usage_of(backend).type_ids
+    for key in BACKEND_NAME_KEYS:
+        needed = request.type.extra_specs.get(key)
+        if needed is None or has_served_type or matches(name or backend.partition("@")[2], needed):
+            continue
+
+        actual = f'has "{name}"' if name else f"cannot be asked for its name, because {state}"
+        return Placement(backend, Fit.BACKEND_NAME, f'the type needs {key} "{needed}", and the backend {actual}')
+
+    if reason := _zone_mismatch(request, services):
+        return Placement(backend, Fit.ZONE, reason)
+    return Placement(backend, fit, state)
+
+
+def _zone_mismatch(request: Request, services: Sequence[Service]) -> str:
+    zones = {service.zone for service in services if service.zone}
+    if not zones:
+        return ""
+
+    actual = f"the backend is in the availability zone {', '.join(sorted(zones))}"
+    if request.zone and request.zone not in zones:
+        return f"{actual}, not in {request.zone}"
+
+    allowed = request.type.extra_specs.get("RESKEY:availability_zones")
+    if allowed is not None and zones.isdisjoint(map(str.strip, allowed.split(","))):
+        return f'{actual}, and the type has RESKEY:availability_zones "{allowed}"'
+    return ""

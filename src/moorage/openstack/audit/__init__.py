@@ -1,0 +1,1 @@
+"""The parts that the audits of Keystone and Cinder share."""
