@@ -30,6 +30,7 @@ BENCHMARKS = {
     "admission": "reviews per second over TLS",
     "startup": "moorage --help and moorage lint",
     "lint": "CPU of moorage lint for 10,000 documents in one namespace, against 1,000",
+    "cinder_audit": "requests, CPU and memory of moorage cinder audit with 100,000 volumes, against 10,000",
     "audit": "requests, CPU and memory of moorage keystone audit with 10,000 role assignments, against 1,000",
     "offboard": "requests of moorage keystone offboard with 10,000 users, against 1,000",
     "keystone_plan": "CPU of moorage plan for 200 backends against 20; its requests with 10,000 users",

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 from tests.keystone.audit.fake_keystone import rule, serving
@@ -30,17 +31,30 @@ sys.exit(os.waitstatus_to_exitcode(status))
 
 
 def measure(plan: Plan) -> list[Row]:
-    few = plan.count(1000)
-    _run(10, plan.folder)  # writes bytecode
-    pairs = [(_run(few, plan.folder), _run(10 * few, plan.folder)) for _ in range(plan.repetitions)]
+    return scaling_rows(plan, _run, plan.count(1000), "users and role assignments")
+
+
+def scaling_rows(
+    plan: Plan, run: Callable[[int, Path], tuple[float, float, float]], few: int, noun: str, more_requests: int = 0
+) -> list[Row]:
+    """Compare an audit of `few` objects with one of ten times as many."""
+    run(10, plan.folder)  # writes bytecode
+    pairs = [(run(few, plan.folder), run(10 * few, plan.folder)) for _ in range(plan.repetitions)]
     (few_requests, few_cpu, few_rss), (requests, cpu, rss) = (
         [spread([pair[size][at] for pair in pairs], unit) for at, unit in enumerate(("", "ms", "MiB"))]
         for size in (0, 1)
     )
-    ratio, title = paired(cpu.samples, few_cpu.samples), f"audit of {10 * few} users and role assignments"
+    ratio, title = paired(cpu.samples, few_cpu.samples), f"audit of {10 * few} {noun}"
     growth = requests.median - few_requests.median
     return [
-        Row(f"{title}, requests", str(requests), f"{few_requests} ({few})", f"{growth:.0f} more", "0 more", not growth),
+        Row(
+            f"{title}, requests",
+            str(requests),
+            f"{few_requests} ({few})",
+            f"{growth:.0f} more",
+            f"{more_requests} more",
+            growth <= more_requests,
+        ),
         Row(
             f"{title} against {few}, CPU",
             *ratio.sides("ms"),
@@ -69,14 +83,19 @@ def _run(users: int, folder: Path) -> tuple[float, float, float]:
         for assignment in fake.assignments[: users // 10]:
             assignment["user"]["name"] = ""
         fake.add_users(users // 10, "admin")
-        environment = {name: value for name, value in cached_environment(folder).items() if not name.startswith("OS_")}
-        arguments = ("-m", "moorage.cli", "keystone", "audit", "--quiet", "--fail-on", "never", "-o", "json")
-        done = subprocess.run(
-            [sys.executable, "-c", MEASURE, *arguments],
-            env=environment | fake.environment,
-            capture_output=True,
-            check=True,
-        )
-    assert json.loads(done.stdout)["counts"]["stale"] == users // 10
-    cpu, rss = map(float, done.stderr.split())
+        counts, cpu, rss = run_audit("keystone", fake.environment, folder)
+
+    assert counts["stale"] == users // 10
     return len(fake.requests), cpu, rss
+
+
+def run_audit(service: str, credentials: dict[str, str], folder: Path) -> tuple[dict[str, int], float, float]:
+    """Return the counts of findings, CPU milliseconds and peak MiB."""
+    environment = {name: value for name, value in cached_environment(folder).items() if not name.startswith("OS_")}
+    arguments = ("-m", "moorage.cli", service, "audit", "--quiet", "--fail-on", "never", "-o", "json")
+    done = subprocess.run(
+        [sys.executable, "-c", MEASURE, *arguments], env=environment | credentials, capture_output=True, check=True
+    )
+
+    cpu, rss = map(float, done.stderr.split())
+    return json.loads(done.stdout)["counts"], cpu, rss

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from tests.cinder.audit.running import json_result
 from tests.real.glance import OpenStackClient, environment
 from tests.real.process import poll
 
@@ -38,6 +39,10 @@ class VolumeClient:
 
     def json(self, *words: str) -> Any:
         return json.loads(self(*words, "--format", "json"))
+
+    def moorage(self, *words: str, cloud: str = CLOUD) -> tuple[int, Any]:
+        """Run `moorage cinder WORDS` with the same clouds.yaml. Returns its exit status and its JSON output."""
+        return json_result(self.client.folder, {"OS_CLOUD": cloud}, *words)
 
     def wait(self, *words: str, status: str = "available", limit: float = 120) -> dict[str, Any]:
         """Repeat a command such as `volume show NAME` until it reports `status`. An error status fails at once."""

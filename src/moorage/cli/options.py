@@ -69,3 +69,12 @@ allowed_networks_option = click.option(
     show_default=False,
     help="Private networks in which provider metadata and ExternalKeystones may be reached, separated by commas.",
 )
+os_cloud_option = click.option(
+    "--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables."
+)
+fail_on_option = click.option(
+    "--fail-on",
+    type=click.Choice(["dangerous", "broken", "verify", "stale", "never"]),
+    default="broken",
+    help="Exit with status 1 if a finding is at least this severe.",
+)

@@ -1,9 +1,13 @@
-"""The Cinder demo: attach a real Ceph pool, create a volume, rotate the Ceph key, and detach the pool."""
+"""The Cinder demo: attach a real Ceph pool, create a volume, explain a failure, rotate the key, and detach the pool."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
+import os
+import sys
+import textwrap
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -58,6 +62,7 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         await demo.attach(key)
         console.step("Create a volume")
         await demo.create_volume("demo")
+        await demo.explain_failure(folder)
         await demo.rotate_key()
         if keep:
             await console.keep_running([*exports(KUBECONFIG=kubeconfig, CEPH_CONF=cluster.conf), *_COMMANDS])
@@ -84,16 +89,44 @@ class _Demo:
         self.console.expect(HOST in await self._hosts(), f"Cinder lists the volume service {HOST}")
 
     async def create_volume(self, name: str) -> None:
-        volume = await self.api.create("volume", name=name, size=1)
-        status = "creating"
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(TIMEOUT):
-                while status == "creating":
-                    await asyncio.sleep(0.5)
-                    status = (await self.api.call("GET", f"/volumes/{volume}"))["volume"]["status"]
-        self.console.log(f"  volume {name} is {status}")
+        volume, status = await self._request_volume(name)
         stored = status == "available" and f"volume-{volume}" in await self._images()
         self.console.expect(stored, f"volume {name} is available, and Ceph has its image")
+
+    async def explain_failure(self, folder: Path) -> None:
+        self.console.step("Create a volume whose type has a typo, and ask why it fails")
+        specs = {"volume_backend_name": "rdb-a"}
+        created = await self.api.call("POST", "/types", {"volume_type": {"name": "fast", "extra_specs": specs}})
+        volume, status = await self._request_volume("mistake", volume_type="fast")
+        self.console.expect(status == "error", "volume mistake goes to error")
+
+        self.console.print("  $ moorage cinder explain-volume mistake")
+        explanation = await self._explain("mistake", folder)
+        self.console.print(textwrap.indent(explanation.rstrip(), "  "))
+        self.console.expect("CAUSE  backend-name" in explanation, "the explanation names the mistyped backend")
+
+        await self.api.call("DELETE", f"/volumes/{volume}")
+        await self.api.call("DELETE", f"/types/{created['volume_type']['id']}")
+
+    async def _explain(self, volume: str, folder: Path) -> str:
+        """Run the command without the user's own cloud settings."""
+        auth = {
+            "auth_url": await self.cloud.address(),
+            "token": self.api.token,
+            "project_id": self.api.details["project"]["id"],
+        }
+        entry = {"auth_type": "v3token", "auth": auth, "block_storage_endpoint_override": self.api.url}
+        clouds = folder / "clouds.yaml"
+        clouds.touch(0o600)
+        clouds.write_text(json.dumps({"clouds": {"moorage-demo": entry}}))
+
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("OS_")}
+        environment |= {"OS_CLIENT_CONFIG_FILE": str(clouds), "OS_CLOUD": "moorage-demo", "no_proxy": "*"}
+        argv = (sys.executable, "-m", "moorage.cli", "cinder", "explain-volume", volume)
+        child = await asyncio.create_subprocess_exec(
+            *argv, env=environment, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT
+        )
+        return (await child.communicate())[0].decode()
 
     async def rotate_key(self) -> None:
         self.console.step("Rotate the key in Ceph, then in the Secret")
@@ -112,6 +145,19 @@ class _Demo:
         await self.cloud.delete(BACKENDS, BACKEND)
         clean = HOST not in await self._hosts() and await self._images() == before
         self.console.expect(clean, f"{HOST} is no longer registered, and its {len(before)} images are still in Ceph")
+
+    async def _request_volume(self, name: str, **fields: str) -> tuple[str, str]:
+        """Return the volume's ID and its final status."""
+        volume = await self.api.create("volume", name=name, size=1, **fields)
+        status = "creating"
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(TIMEOUT):
+                while status == "creating":
+                    await asyncio.sleep(0.5)
+                    status = (await self.api.call("GET", f"/volumes/{volume}"))["volume"]["status"]
+
+        self.console.log(f"  volume {name} is {status}")
+        return volume, status
 
     async def _hosts(self) -> list[str]:
         return [service["host"] for service in (await self.api.call("GET", "/os-services"))["services"]]

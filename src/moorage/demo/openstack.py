@@ -29,7 +29,7 @@ class Session:
         async with aiohttp.request(method, self.url + path, json=body, headers={"X-Auth-Token": self.token}) as reply:
             if not reply.ok:
                 raise RefusedError(f"{method} {reply.url} returned {reply.status}", await reply.text())
-            return {} if reply.status == 204 else dict(await reply.json())
+            return dict(await reply.json()) if await reply.read() else {}
 
     async def find(self, collection: str, query: str) -> str:
         """The ID of the first match."""

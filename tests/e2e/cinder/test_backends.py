@@ -79,6 +79,10 @@ async def test_an_rbd_backend_from_attach_to_detach(deployment, api):
     assert image_gib(ceph, clone) == 2
 
     ceph.run("rbd", "resize", "--size", "4G", clone)  # as if the database was restored after an extension
+    status, audit = openstack.moorage("audit", "--compare-storage")
+    ours = [finding["id"] for finding in audit["findings"] if "rbd.a" in finding["object"]]
+    assert (status, ours) == (1, ["image-larger"])
+
     openstack("volume", "set", "--size", "3", "clone")
     assert openstack.wait("volume", "show", "clone")["size"] == 3
     assert image_gib(ceph, clone) == 4

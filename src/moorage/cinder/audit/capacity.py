@@ -77,6 +77,14 @@ def capacity_of(snapshot: Snapshot, pool: Pool, *, is_thin: bool = True) -> Capa
     return Capacity(total, free, reserved, provisioned, _number(ratio) or _DEFAULT_RATIO)
 
 
+def has_unknown_reserve(pool: Pool) -> bool:
+    """Whether a share of the pool is reserved, although its driver reports only the free space."""
+    reported = pool.capabilities
+    knows_free = _number(reported.get("free_capacity_gb")) is not None
+    knows_total = _number(reported.get("total_capacity_gb")) is not None
+    return knows_free and not knows_total and bool(_number(reported.get("reserved_percentage")))
+
+
 def _number(value: Any) -> float | None:
     try:
         number = float(value)

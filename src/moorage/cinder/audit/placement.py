@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from moorage.core.listing import join_limited
 
-from .capacity import capacity_of
+from .capacity import capacity_of, has_unknown_reserve
 from .extra_specs import BACKEND_NAME_KEYS, matches, mismatch
 from .snapshot import Pool, Service, Snapshot, VolumeType, backend_of
 
@@ -73,6 +73,8 @@ def room_for(snapshot: Snapshot, pool: Pool, size: int, *, is_thin: bool = True)
         return Placement(pool.name, Fit.UNREACHABLE, "the driver reports that its storage is down")
 
     capacity = capacity_of(snapshot, pool, is_thin=is_thin)
+    if capacity is None and has_unknown_reserve(pool):
+        return Placement(pool.name, Fit.FULL, "the scheduler skips a pool with reserved_percentage and no known size")
     if capacity is None:
         return Placement(pool.name, Fit.FITS, "the driver does not report its capacity")
     if capacity.is_full:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import click
 
-from moorage.cli.cinder import manage
+from moorage.cli.cinder import audit, explain_volume, manage
 
 
 @click.group("cinder", no_args_is_help=True)
 def command() -> None:
     """Audit or administer a Cinder, or explain a failed volume.
 
-    Example:  moorage cinder manage -n openstack -- service list
+    Example:  moorage cinder audit --os-cloud production
     """
 
 
+command.add_command(audit.command)
+command.add_command(explain_volume.command)
 command.add_command(manage.command)

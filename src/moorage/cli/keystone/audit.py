@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from moorage.cli.options import Output, output_option
+from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
 from moorage.core.errors import MoorageError
 from moorage.core.printable import printable
 
@@ -25,13 +25,8 @@ _TIMEOUT: Final = 120
 
 
 @click.command("audit", short_help="Find dangerous, broken and stale settings in any Keystone.")
-@click.option("--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.")
-@click.option(
-    "--fail-on",
-    type=click.Choice(["dangerous", "broken", "verify", "stale", "never"]),
-    default="broken",
-    help="Exit with status 1 if a finding is at least this severe.",
-)
+@os_cloud_option
+@fail_on_option
 @click.option(
     "--check-headers",
     is_flag=True,

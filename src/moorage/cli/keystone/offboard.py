@@ -7,13 +7,13 @@ import json
 import click
 
 from moorage.cli.confirmation import confirm
-from moorage.cli.options import Output, output_option
+from moorage.cli.options import Output, os_cloud_option, output_option
 
 
 @click.command("offboard", short_help="List and revoke all access of one user of any Keystone.")
 @click.argument("user")
 @click.option("--domain", help="Name or ID of the user's domain. Default: search every domain.")
-@click.option("--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.")
+@os_cloud_option
 @click.option(
     "--endpoint",
     envvar="OS_DELEGATION_ENDPOINT",

@@ -5,19 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
-from urllib.parse import urlsplit
 
-from keystoneauth1 import exceptions
-from keystoneauth1.access import AccessInfo
-from keystoneauth1.identity import BaseIdentityPlugin
 from openstack.config.cloud_region import CloudRegion
-from requests import Response
 
-from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
-from moorage.core.printable import printable
-from moorage.core.remote_errors import redact
-from moorage.openstack.cloud_errors import cause_of, certificate_fix
+from moorage.openstack.cloud_session import CloudSession, json_of
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
 from moorage.openstack.identity.requests import PAGE_LIMIT, next_query
@@ -40,21 +32,13 @@ class Listing:
         return f"Keystone returned only {len(self.items)}; raise list_limit or max_db_limit in keystone.conf"
 
 
-class Api:
-    """A client that logs in when it is created. Failed requests raise an IdentityError."""
+class Api(CloudSession):
+    """Failed requests raise an IdentityError."""
 
     def __init__(self, region: CloudRegion) -> None:
-        self._session = region.get_session()
-        self._secrets = [
-            str(value) for name, value in region.auth.items() if name.endswith(("password", "secret", "token"))
-        ]
-        self._is_rejected = False
+        super().__init__(region)
         self.ca_file = ca_file(region)
         self.has_application_credential = "application_credential_secret" in region.auth
-        self.url = _api_url(region)
-        """Ends in `/v3`. It is not taken from the catalog, whose addresses may be unreachable from here."""
-        self.requests = 0
-        self.access = self._log_in()
 
     def get(self, path: str, query: Mapping[str, str] | None = None) -> JsonObject:
         return self.call("GET", path, query=query)
@@ -86,18 +70,13 @@ class Api:
     def call(
         self, method: str, path: str, *, query: Mapping[str, str] | None = None, body: JsonObject | None = None
     ) -> JsonObject:
-        self._log_in()  # renews a token that is about to expire
-        response = self._send(method, path, params=query, json=body, allow_reauth=False)
-        if response.status_code == 401:
-            self._session.invalidate()
-            self._log_in()
-            response = self._send(method, path, params=query, json=body, allow_reauth=False)
+        response = self._send_with_token(method, path, params=query, json=body)
 
         request = f"{method} {path}"
         status = response.status_code
-        decoded = _decoded(response)
+        decoded = json_of(response)
         if status >= 400:
-            raise error_of(request, status, decoded, [*self._secrets, response.request.headers.get("X-Auth-Token", "")])
+            raise error_of(request, status, decoded, self._secrets_of(response))
         if status == 204:
             return {}
         if status >= 300 or not isinstance(decoded, dict):
@@ -110,20 +89,20 @@ class Api:
             "POST", path, json=body, headers=dict(headers), authenticated=False, timeout=_ANONYMOUS_TIMEOUT
         )
         status = response.status_code
-        return status if error_of(path, status, _decoded(response), ()).is_keystones else 0
+        return status if error_of(path, status, json_of(response), ()).is_keystones else 0
 
     def auth_methods(self) -> list[str] | None:
         """Keystone lists its `[auth] methods` when it refuses a protocol that is not among them."""
         response = self._send("GET", _UNKNOWN_PROTOCOL, authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
         try:
-            return list(_decoded(response)["error"]["identity"]["methods"])
+            return list(json_of(response)["error"]["identity"]["methods"])
         except (KeyError, TypeError):
             return None
 
     def shows_debug_details(self) -> bool | None:
         """Keystone names `insecure_debug` when it explains a refusal. No account is named, so none can be locked."""
         response = self._send("GET", "/auth/projects", authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
-        if response.status_code != 401 or not error_of("", 401, _decoded(response), ()).is_keystones:
+        if response.status_code != 401 or not error_of("", 401, json_of(response), ()).is_keystones:
             return None
         return "insecure_debug" in response.text
 
@@ -131,50 +110,8 @@ class Api:
         services = [item for item in self.access.service_catalog.catalog or () if item.get("type") == "identity"]
         return [str(endpoint.get("url")) for service in services for endpoint in service.get("endpoints", ())]
 
-    def _send(self, method: str, path: str, **options: Any) -> Response:
-        self.requests += 1
-        try:  # A redirect would carry the token to another server.
-            return self._session.request(self.url + path, method, redirect=False, raise_exc=False, **options)
-        except exceptions.ConnectTimeout:
-            raise Unreachable(f"{method} {path}", "Keystone did not respond in time") from None
-        except exceptions.ConnectionError:
-            raise Unreachable(f"{method} {path}", "the connection failed or broke") from None
-
-    def _log_in(self) -> AccessInfo:
-        """Return the token's details. A rejected credential is never sent again, so the account is not locked."""
-        plugin = self._session.auth
-        if not isinstance(plugin, BaseIdentityPlugin):
-            raise InputError("auth_type", "does not log in to Keystone", "Use a password or an application credential")
-        try:
-            if not self._is_rejected:
-                return plugin.get_access(self._session)
-        except exceptions.Unauthorized:
-            self._is_rejected = True
-        except exceptions.AuthorizationFailure:
-            raise
-        except exceptions.ClientException as error:
-            raise self._login_failure(error) from None
-        fix = "Check the user, its domain, the password or application credential, and that it has a role in the scope"
-        raise InputError("credentials", f"Keystone at {self.url} rejected them", fix)
-
-    def _login_failure(self, error: Exception) -> TransportError:
-        if fix := certificate_fix(error):
-            return TransportError(f"auth_url {self.url}", cause_of(error), fix)
-
-        why = printable(redact(cause_of(error), self._secrets))
-        return TransportError(
-            f"auth_url {self.url}",
-            f"cannot log in: {why}",
-            "Check that Keystone is running, and that the address in clouds.yaml or OS_AUTH_URL ends in /v3",
-        )
-
-
-def _api_url(region: CloudRegion) -> str:
-    url = region.get_endpoint("identity") or region.auth.get("auth_url") or ""
-    if not url.startswith(("http://", "https://")) or "@" in urlsplit(url).netloc:
-        fix = "Set it in clouds.yaml or OS_AUTH_URL, like https://cloud.example.org/identity"
-        raise InputError("auth_url", "must be an http or https URL without credentials", fix)
-    return f"{url.rstrip('/').removesuffix('/v3')}/v3"
+    def _unreachable(self, request: str, why: str) -> Unreachable:
+        return Unreachable(request, why)
 
 
 def _items(path: str, page: JsonObject, collection: str) -> list[JsonObject]:
@@ -182,10 +119,3 @@ def _items(path: str, page: JsonObject, collection: str) -> list[JsonObject]:
     if not isinstance(items, list) or not all(isinstance(item, dict) for item in items):
         raise InvalidResponse(f"GET {path}", f"the response contains no {collection}")
     return items
-
-
-def _decoded(response: Response) -> Any:
-    try:
-        return response.json()
-    except (ValueError, RecursionError):
-        return None

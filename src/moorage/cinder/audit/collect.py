@@ -1,0 +1,170 @@
+"""Fill a snapshot from Cinder's API. A part that cannot be read becomes a gap."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import cached_property
+from typing import Final
+from urllib.parse import quote
+
+from moorage.core.errors import InputError, MoorageError, TransportError
+from moorage.core.meta import JsonObject
+from moorage.core.remote_errors import RemoteError
+from moorage.openstack.audit.findings import Gap
+
+from .api import VolumeApi
+from .snapshot import VOLUME_BINARY, Pool, Service, Snapshot, Usage, Volume, VolumeType
+
+ALL_PROJECTS: Final = {"all_tenants": "1"}
+_HOST: Final = "os-vol-host-attr:host"
+_SERVICES_VERSION: Final = "3.7"
+"""From 3.49 on, the list of services waits for the scheduler, which may be down."""
+_PROGRESS_STEP: Final = 10_000
+
+
+@dataclass
+class Collector:
+    api: VolumeApi
+    snapshot: Snapshot
+    progress: Callable[[str], None]
+
+    @contextmanager
+    def reading(self, part: str) -> Iterator[None]:
+        """Turn a failure into a gap, and skip the rest of the block."""
+        self.progress(f"reading the {part}")
+        try:
+            yield
+        except RemoteError as error:
+            if self.api.requests == 1 and not error.status:
+                fix = "Check that cinder-api is running, or choose another interface in clouds.yaml"
+                raise TransportError(f"Cinder at {self.api.url}", error.why, fix) from None
+            self.snapshot.gaps.append(Gap("forbidden" if error.status == 403 else "failed", part, error.why))
+        except (KeyError, TypeError, ValueError, AttributeError):
+            self.snapshot.gaps.append(Gap("failed", part, "the response is not from the Block Storage API"))
+
+    def read_services(self) -> None:
+        with self.reading("services"):
+            listed = self.api.get("/os-services", version=_SERVICES_VERSION)["services"]
+            self.snapshot.services = [self._with_backend_name(_service(item)) for item in listed]
+
+    def read_pools(self) -> None:
+        if self.snapshot.is_scheduler_down:
+            self.snapshot.gaps.append(Gap("failed", "pools", "only a scheduler knows them, and none is up"))
+            return
+
+        with self.reading("pools"):
+            listed = self.api.get("/scheduler-stats/get_pools", {"detail": "true"})["pools"]
+            self.snapshot.pools = [Pool(item["name"], dict(item["capabilities"])) for item in listed]
+
+    def read_types(self) -> None:
+        with self.reading("types"):
+            self._require_admin("private types and extra specs")
+            types = [type_from(item) for item in self.api.items("/types", "volume_types", {"is_public": "None"})]
+            self.snapshot.lacks_default_type = self.default_type is None
+            self.snapshot.types = types
+
+    def read_volumes(self) -> None:
+        with self.reading("volumes"):
+            usage: dict[str, Usage] = defaultdict(Usage)
+            for volume in map(volume_from, self.all_volumes()):
+                used = usage[volume.pool]
+                used.volumes += 1
+                used.gib += volume.size
+                used.type_ids.add(volume.type_id)
+
+                if not volume.is_settled:
+                    self.snapshot.unsettled.append(volume)
+
+            self.snapshot.usage = dict(usage)
+
+    def all_volumes(self) -> Iterator[JsonObject]:
+        self._require_admin("the hosts of volumes and those of other projects")
+
+        # The default order has no index, so the database would sort every volume for each page.
+        for count, item in enumerate(self.api.items("/volumes/detail", "volumes", ALL_PROJECTS | {"sort": "id"}), 1):
+            if count % _PROGRESS_STEP == 0:
+                self.progress(f"read {count} volumes")
+            yield item
+
+    @cached_property
+    def default_type(self) -> VolumeType | None:
+        try:
+            return type_from(self.api.get("/types/default")["volume_type"])
+        except RemoteError as error:
+            if error.status in (404, 500):  # Cinder reports a wrong default_volume_type as its own failure
+                return None
+            raise
+
+    def failure(self) -> MoorageError | None:
+        """The error that ends a command which found nothing, but could not look everywhere."""
+        if parts := [gap.object for gap in self.snapshot.gaps if gap.id == "forbidden"]:
+            why = f"may not read the {', '.join(parts)}, so these were not checked"
+            return InputError("credentials", why, "Use an account with the admin role on a project")
+
+        failed = next((gap for gap in self.snapshot.gaps if gap.id == "failed"), None)
+        return failed and TransportError(failed.object, f"not checked: {failed.reason}")
+
+    def _require_admin(self, hidden: str) -> None:
+        """Cinder does not refuse other users. It gives them a shorter list, which would look healthy."""
+        if not self._is_admin:
+            raise RemoteError("GET /volumes/detail", f"Cinder shows {hidden} only to an administrator", 403)
+
+    @cached_property
+    def _is_admin(self) -> bool:
+        sample = self.api.get("/volumes/detail", ALL_PROJECTS | {"limit": "1", "sort": "id"})["volumes"]
+        if sample:
+            return shows_internals(sample[0])
+
+        was_refused = any(gap.id == "forbidden" for gap in self.snapshot.gaps)
+        return not was_refused and "admin" in map(str.lower, self.api.access.role_names or ())
+
+    def _with_backend_name(self, service: Service) -> Service:
+        """Ask a disabled service for its name, which tells a mistyped type from one that is meant for it."""
+        if service.binary == VOLUME_BINARY and service.is_up and not service.is_schedulable:
+            with suppress(RemoteError):
+                name = self.api.get(f"/capabilities/{quote(service.host, safe='@')}").get("volume_backend_name")
+                return service._replace(backend_name=name)
+        return service
+
+
+def shows_internals(volume: JsonObject) -> bool:
+    return _HOST in volume and "migration_status" in volume
+
+
+def volume_from(item: JsonObject) -> Volume:
+    return Volume(
+        id=item["id"],
+        status=item["status"] or "unknown",
+        pool=item.get("cluster_name") or item.get(_HOST) or "",
+        updated_at=time_from(item["updated_at"] or item["created_at"]),
+        migration_status=item.get("migration_status") or "",
+        name=item["name"] or "",
+        size=item["size"] or 0,
+        type_id=item["volume_type_id"],
+        zone=item["availability_zone"] or "",
+    )
+
+
+def type_from(item: JsonObject) -> VolumeType:
+    return VolumeType(item["id"], item["name"], dict(item["extra_specs"] or {}))
+
+
+def time_from(text: str) -> datetime:
+    return datetime.fromisoformat(text).replace(tzinfo=UTC)
+
+
+def _service(item: JsonObject) -> Service:
+    return Service(
+        binary=item["binary"],
+        host=item["host"],
+        is_up=item["state"] == "up",
+        is_disabled=item["status"] == "disabled",
+        is_frozen=bool(item.get("frozen")),
+        disabled_reason=item.get("disabled_reason") or "",
+        cluster=item.get("cluster") or "",
+        zone=item["zone"],
+    )

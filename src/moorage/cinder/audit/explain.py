@@ -1,0 +1,187 @@
+"""Explain why a volume failed or is stuck, or why a new one cannot be placed, with the rules of the audit."""
+
+from __future__ import annotations
+
+import operator
+import re
+from dataclasses import replace
+from typing import Final
+
+from moorage.core.errors import InputError
+from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
+from moorage.core.remote_errors import RemoteError
+from moorage.core.spelling import did_you_mean
+from moorage.core.timestamps import format_timestamp
+from moorage.openstack.audit.findings import Gap, reaches
+
+from . import checks
+from .collect import ALL_PROJECTS, Collector, shows_internals, time_from, volume_from
+from .explanation import Cause, Explanation
+from .findings import KINDS, Finding
+from .placement import Fit, Request, causes, place
+from .snapshot import Snapshot, Usage, Volume, VolumeType, backend_of
+
+_ID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
+_MAX_MESSAGES: Final = "3"
+_FIXES: Final = {
+    Fit.BACKEND_NAME: KINDS["type-backend-unknown"].fix,
+    Fit.EXTRA_SPEC: KINDS["type-spec-unmatched"].fix,
+    Fit.ZONE: "Choose another availability zone, or correct the type or the backend's backend_availability_zone",
+    Fit.TOO_LARGE: "Create a smaller volume, or add storage",
+    Fit.NO_BACKEND: "Attach a backend",
+}
+"""Each other obstacle is named after a kind of finding, and has its fix."""
+_NOT_REPRODUCED: Final = Cause(
+    "not-reproduced",
+    "a pool could take such a volume now; the cause has passed, or lies in a driver, a hint or an additional filter",
+    "Delete the volume and create it again. If that fails too, search the scheduler's log for its ID",
+)
+
+
+def explain_request(collector: Collector, type_name: str | None, size: int, zone: str) -> Explanation:
+    snapshot = collector.snapshot
+    collector.read_services()
+    collector.read_types()
+    volume_type = _find_type(collector, type_name)
+
+    name = volume_type.name if volume_type else type_name
+    subject = f"a new volume of {size} GiB, of " + (f"type {name}" if name else "the default type")
+    explanation = Explanation(subject, snapshot.gaps, "It can be placed, if the project's quota allows it.")
+
+    collector.read_pools()
+    if volume_type is not None:
+        explanation.causes += _size_limits(volume_type, size)
+        _add_placement(collector, Request(volume_type, size, zone), explanation)
+
+    relevant = ("scheduler-down",) if type_name else ("scheduler-down", "default-type-missing")
+    explanation.causes += [_cause(finding) for finding in checks.find_faults(snapshot) if finding.id in relevant]
+    return explanation
+
+
+def explain_volume(collector: Collector, name_or_id: str) -> Explanation:
+    snapshot = collector.snapshot
+    collector.read_services()
+    item = _find_volume(collector, name_or_id)
+    volume = volume_from(item)
+
+    subject = f"{volume.label}: {volume.status}, {volume.size} GiB, type {item['volume_type']}"
+    explanation = Explanation(f"{subject}, on {volume.pool}" if volume.pool else subject, snapshot.gaps)
+    explanation.if_sound = _conclusion(volume)
+    with collector.reading("messages"):
+        explanation.messages = _messages(collector, volume)
+
+    if not shows_internals(item):
+        snapshot.gaps.append(Gap("forbidden", "volume's backend", "Cinder shows it only to an administrator"))
+        return explanation
+
+    collector.read_pools()
+    if volume.was_refused:
+        _explain_refusal(collector, volume, explanation)
+    else:
+        explanation.causes = [_cause(finding) for finding in _faults_of(snapshot, volume)]
+    return explanation
+
+
+def _explain_refusal(collector: Collector, volume: Volume, explanation: Explanation) -> None:
+    collector.read_types()
+    if volume_type := collector.snapshot.type_of(volume):
+        _add_placement(collector, Request(volume_type, volume.size, volume.zone), explanation)
+
+    if not explanation.causes and not explanation.gaps:
+        explanation.causes.append(_NOT_REPRODUCED)
+
+
+def _add_placement(collector: Collector, request: Request, explanation: Explanation) -> None:
+    if not checks.can_place(collector.snapshot):
+        return
+
+    collector.read_volumes()
+    explanation.pools = place(collector.snapshot, request)
+    for fit, reason in causes(explanation.pools).items():
+        explanation.causes.append(Cause(fit.value, reason, _FIXES.get(fit) or KINDS[fit].fix))
+
+
+def _faults_of(snapshot: Snapshot, volume: Volume) -> list[Finding]:
+    """Audit a cloud that has only this volume, and keep the findings that affect it."""
+    alone = replace(snapshot, usage={volume.pool: Usage(1, volume.size)}, unsettled=[volume])
+    return [finding for finding in checks.find_faults(alone) if _affects(finding, volume)]
+
+
+def _affects(finding: Finding, volume: Volume) -> bool:
+    if finding.object == volume.label:
+        return True
+    if finding.id == "scheduler-down":
+        return not volume.is_settled
+    if not volume.pool or finding.backend != backend_of(volume.pool):
+        return False
+
+    # An extension passes through the scheduler, and fails for the same reasons as a new volume.
+    if finding.id in ("pool-oversubscribed", "pool-nearly-full", "service-disabled"):
+        return volume.status == "error_extending"
+    return reaches(finding, "verify")
+
+
+def _size_limits(volume_type: VolumeType, size: int) -> list[Cause]:
+    """The API enforces these before it asks the scheduler."""
+    found = []
+    for key, is_beyond in (("provisioning:min_vol_size", operator.lt), ("provisioning:max_vol_size", operator.gt)):
+        limit = volume_type.extra_specs.get(key) or ""
+        if limit.isdecimal() and is_beyond(size, int(limit)):
+            found.append(Cause("size-not-allowed", f"the type has {key} {limit}", "Choose another size or type"))
+    return found
+
+
+def _conclusion(volume: Volume) -> str:
+    if volume.is_settled:
+        return "The volume has no fault, and its backend is up."
+    return f"Its operation has been running since {format_timestamp(volume.updated_at)}, and no service is down."
+
+
+def _cause(finding: Finding) -> Cause:
+    return Cause(finding.id, f"{finding.object}: {finding.message}", finding.fix)
+
+
+def _messages(collector: Collector, volume: Volume) -> list[str]:
+    query = {"resource_uuid": volume.id, "sort": "created_at:desc", "limit": _MAX_MESSAGES}
+    listed = collector.api.get("/messages", query)["messages"]
+    return [f"{format_timestamp(time_from(item['created_at']))}: {item['user_message']}" for item in listed]
+
+
+def _find_type(collector: Collector, name: str | None) -> VolumeType | None:
+    types = collector.snapshot.types
+    if types is None:
+        return None
+    if name is None:
+        return collector.default_type
+
+    for volume_type in types:
+        if name in (volume_type.id, volume_type.name):
+            return volume_type
+
+    hint = did_you_mean(name, [item.name for item in types])
+    why = f'no type has the name or ID "{name}"' + (f" ({hint})" if hint else "")
+    raise InputError("--type", printable(why), "Choose one from `openstack volume type list`")
+
+
+def _find_volume(collector: Collector, name_or_id: str) -> JsonObject:
+    if _ID.fullmatch(name_or_id):
+        try:
+            return dict(collector.api.get(f"/volumes/{name_or_id}")["volume"])
+        except RemoteError as error:
+            if error.status != 404:
+                raise
+
+    listed = collector.api.get("/volumes/detail", ALL_PROJECTS | {"name": name_or_id}).get("volumes", ())
+    found = [item for item in listed if not str(item.get("migration_status")).startswith("target:")]
+    if len(found) == 1:
+        return dict(found[0])
+
+    name = printable(name_or_id)
+    if found:
+        ids = join_limited([item["id"] for item in found], 5)
+        raise InputError("VOLUME", f'several volumes are named "{name}"', f"Give one of the IDs {ids}")
+
+    fix = "Choose one from `openstack volume list --all-projects`"
+    raise InputError("VOLUME", f'no volume that you may see has the name or ID "{name}"', fix)

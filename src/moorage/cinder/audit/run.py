@@ -1,0 +1,58 @@
+"""Run an audit, and say which of its checks had everything that they need."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from moorage.openstack.audit.findings import Gap, Result
+from moorage.openstack.audit.report import Report
+
+from . import checks
+from .collect import Collector
+from .findings import Finding
+from .storage import compare_storage
+
+OUTSIDE_API: Final = Gap(
+    "outside-api", "cinder.conf", "the API does not show the scheduler's filters, so the default ones are assumed"
+)
+_CHECKS: Final = {
+    "services": (checks.services, ("services",), "every service is up and enabled"),
+    "pools": (checks.pools, ("pools", "services", "volumes"), "every pool that the scheduler lists has room"),
+    "types": (checks.types, ("types", "pools", "services", "volumes"), "every type has a pool with room"),
+    "volumes": (checks.volumes, ("volumes", "services"), "no volume has failed, is stuck or lacks a service"),
+}
+"""The rule, the parts of the snapshot that it needs, and the meaning of a clean result."""
+
+
+def audit(collector: Collector, *, with_storage: bool = False) -> Report:
+    snapshot = collector.snapshot
+    collector.read_services()
+    collector.read_pools()
+    collector.read_types()
+    collector.read_volumes()
+
+    findings: list[Finding] = []
+    results = {}
+    for name, (rule, needs, clean) in _CHECKS.items():
+        found = [*rule(snapshot)]
+        findings += found
+        results[name] = _result(found, [gap for gap in snapshot.gaps if gap.object in needs], clean)
+
+    if with_storage:
+        found = [] if snapshot.gaps else compare_storage(collector)
+        findings += found
+        results["storage"] = _result(found, snapshot.gaps, "the images match the database")
+    else:
+        snapshot.gaps.append(Gap("skipped", "storage", "add --compare-storage to find wrong sizes and missing images"))
+
+    gaps = [*snapshot.gaps, OUTSIDE_API]
+    return Report(collector.api.url, checks.by_severity(findings), gaps, collector.api.requests, results)
+
+
+def _result(findings: Sequence[Finding], gaps: Sequence[Gap], clean: str) -> tuple[Result, str]:
+    if findings:
+        return Result.AFFECTED, f"see {', '.join(dict.fromkeys(finding.id for finding in findings))}"
+    if gaps:
+        return Result.NOT_CHECKED, f"could not read the {', '.join(gap.object for gap in gaps)}"
+    return Result.NOT_AFFECTED, clean

@@ -1,0 +1,45 @@
+"""The `moorage cinder audit` command."""
+
+from __future__ import annotations
+
+import json
+
+import click
+
+from moorage.cli.cinder.reading import open_collector, stuck_after_option
+from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
+
+
+@click.command("audit", short_help="Find unusable types, pools and volumes in any Cinder.")
+@os_cloud_option
+@fail_on_option
+@click.option(
+    "--compare-storage",
+    is_flag=True,
+    help="Also compare the database with the images in Ceph. The volume services open every image, which is slow.",
+)
+@stuck_after_option
+@click.option("--quiet", "-q", is_flag=True, help="Do not show progress on standard error.")
+@output_option
+def command(
+    os_cloud: str | None, fail_on: str, compare_storage: bool, stuck_after: str, quiet: bool, output: Output
+) -> None:
+    """Find unusable types, pools and volumes in any Cinder.
+
+    Reports types that no pool can place, exhausted capacity, dead or disabled services, and stuck or stranded volumes.
+    It needs an administrator and no cluster, and writes nothing.
+
+    Example:  moorage cinder audit --os-cloud production
+    """
+    from moorage.cinder.audit.run import audit
+
+    with open_collector(os_cloud, stuck_after, quiet=quiet) as collector:
+        report = audit(collector, with_storage=compare_storage)
+
+    # JSON is ASCII, so that a name from the cloud cannot control the terminal.
+    click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
+
+    if report.reaches(fail_on):
+        raise click.exceptions.Exit(1)
+    if failure := collector.failure():
+        raise failure

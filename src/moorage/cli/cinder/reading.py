@@ -1,0 +1,43 @@
+"""The options and the connection of the commands that read any Cinder through its API."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING, Final
+
+import click
+
+from moorage.cli.options import positive_seconds
+from moorage.core.printable import printable
+
+if TYPE_CHECKING:
+    from moorage.cinder.audit.collect import Collector
+
+_TIMEOUT: Final = 120
+"""Seconds per request. Cinder itself waits 60 for a service that does not respond."""
+_LONGEST: Final = timedelta(days=36500).total_seconds()
+
+stuck_after_option = click.option(
+    "--stuck-after",
+    default="1h",
+    metavar="DURATION",
+    help="An operation counts as stuck once it has run for this long.",
+)
+
+
+@contextmanager
+def open_collector(os_cloud: str | None, stuck_after: str, *, quiet: bool) -> Iterator[Collector]:
+    from moorage.cinder.audit.api import VolumeApi
+    from moorage.cinder.audit.collect import Collector
+    from moorage.cinder.audit.snapshot import Snapshot
+    from moorage.openstack.clouds import open_cloud
+
+    def show_progress(line: str) -> None:
+        if not quiet:
+            click.echo(printable(line), err=True)
+
+    limit = timedelta(seconds=min(positive_seconds("--stuck-after", stuck_after), _LONGEST))
+    with open_cloud(os_cloud, _TIMEOUT) as region:
+        yield Collector(VolumeApi(region), Snapshot(datetime.now(UTC), limit), show_progress)

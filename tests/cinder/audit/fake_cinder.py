@@ -1,0 +1,86 @@
+"""An in-memory Cinder behind the fake Keystone, for what a real one makes slow or hard to arrange."""
+
+import uuid
+from datetime import UTC, datetime, timedelta
+
+from tests.keystone.audit.fake_keystone import FakeKeystone
+
+PREFIX = "/volume"
+POOL = "cinder@a#a"
+TYPE = {"id": "type-id", "name": "fast", "extra_specs": {"volume_backend_name": "a"}}
+YESTERDAY = (datetime.now(UTC) - timedelta(days=1)).replace(tzinfo=None).isoformat()
+
+
+def volume_id(number):
+    return str(uuid.UUID(int=number))
+
+
+class FakeCinder(FakeKeystone):
+    """It has `count` healthy volumes, with the fields in `changed` by number."""
+
+    def __init__(self, count=3, page_size=1000):
+        super().__init__()
+        self.count = count
+        self.page_size = page_size
+        self.changed = {}
+        self.deleted_markers = set()
+        self.is_admin = True
+        self.catalog_type = "volumev3"
+        self.services = [
+            {"binary": binary, "host": host, "state": "up", "status": "enabled", "zone": "nova"}
+            for binary, host in (("cinder-scheduler", "cinder"), ("cinder-volume", "cinder@a"))
+        ]
+
+    def _log_in(self, path, headers, body):
+        status, response = super()._log_in(path, headers, body)
+        endpoint = {"id": "1", "interface": "public", "region_id": "one", "url": self.url + PREFIX}
+        response["token"]["catalog"] = [{"id": "1", "type": self.catalog_type, "endpoints": [endpoint]}]
+        return status, response
+
+    def _read(self, path, query):
+        path = path.removeprefix(PREFIX)
+        if path == "/volumes/detail":
+            return self._volumes(query)
+        if path.startswith("/volumes/"):
+            return 200, {"volume": self._volume(uuid.UUID(path.rpartition("/")[2]).int)}
+
+        capabilities = {"volume_backend_name": "a", "total_capacity_gb": 10**7, "free_capacity_gb": 10**7}
+        return 200, {
+            "/os-services": {"services": self.services},
+            "/scheduler-stats/get_pools": {"pools": [{"name": POOL, "capabilities": capabilities}]},
+            "/types": {"volume_types": [TYPE]},
+            "/types/default": {"volume_type": TYPE},
+            "/messages": {"messages": []},
+        }[path]
+
+    def _volumes(self, query):
+        if query.get("marker") in self.deleted_markers:
+            return 404, {"itemNotFound": {"code": 404, "message": "no such volume"}}
+
+        first = uuid.UUID(query["marker"]).int + 1 if "marker" in query else 0
+        limit = int(query.get("limit", self.page_size))
+        page = [self._volume(number) for number in range(first, min(first + limit, self.count))]
+        page = [volume for volume in page if volume["name"] == query.get("name", volume["name"])]
+
+        links = {"volumes_links": [{"rel": "next", "href": "unused"}]} if len(page) == limit else {}
+        return 200, {"volumes": page, **links}
+
+    def _volume(self, number):
+        id = volume_id(number)
+        volume = {
+            "id": id,
+            "name": f"pvc-{id}",
+            "status": "in-use",
+            "size": 10,
+            "availability_zone": "nova",
+            "created_at": YESTERDAY,
+            "updated_at": YESTERDAY,
+            "volume_type": TYPE["name"],
+            "volume_type_id": TYPE["id"],
+            "metadata": {f"csi.storage.k8s.io/key-{key}": id for key in range(4)},
+            "attachments": [dict.fromkeys(("id", "attachment_id", "volume_id", "server_id", "host_name"), id)],
+            "links": [{"rel": rel, "href": f"{self.url}/volumes/{id}"} for rel in ("self", "bookmark")],
+        }
+        if self.is_admin:
+            volume |= {"os-vol-host-attr:host": POOL, "migration_status": None}
+        return volume | self.changed.get(number, {})

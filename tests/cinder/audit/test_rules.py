@@ -1,0 +1,139 @@
+"""The rules of the audit. Each case changes one thing in a healthy Cinder."""
+
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+from tests.cinder.audit.fake_cinder import volume_id
+
+from moorage.cinder.audit.checks import find_faults
+from moorage.cinder.audit.findings import KINDS
+from moorage.cinder.audit.placement import Request, causes, place
+from moorage.cinder.audit.snapshot import Pool, Service, Snapshot, Usage, Volume, VolumeType
+from moorage.cinder.audit.storage import Record, differences, merged
+
+NOW = datetime.now(UTC)
+POOL = "cinder@a#a"
+SCHEDULER = Service("cinder-scheduler", "cinder", is_up=True)
+SERVICE = Service("cinder-volume", "cinder@a", is_up=True, zone="nova")
+CAPABILITIES = {
+    "volume_backend_name": "a",
+    "total_capacity_gb": 10,
+    "free_capacity_gb": 10,
+    "allocated_capacity_gb": 1,
+    "thin_provisioning_support": True,
+    "max_over_subscription_ratio": "20.0",
+    "multiattach": True,
+}
+
+
+def cinder(specs=None, pool=None, service=None, gib=1, **parts):
+    running = SERVICE._replace(**service or {})
+    healthy = {
+        "services": [SCHEDULER, running],
+        "pools": [Pool(POOL, CAPABILITIES | (pool or {}))] if running.is_schedulable else [],
+        "types": [VolumeType("t", "fast", {"volume_backend_name": "a"} | (specs or {}))],
+        "usage": {POOL: Usage(1, gib)},
+    }
+    return Snapshot(NOW, **healthy | parts)
+
+
+def with_volume(status, minutes, migration="", on=POOL, **more):
+    return cinder(unsettled=[Volume("v", status, on, NOW - timedelta(minutes=minutes), migration)], **more)
+
+
+RESTARTED = {"started_at": NOW - timedelta(minutes=1)}
+MEMBERS = [SERVICE._replace(host=f"node{up}@a", cluster="cinder@a", is_up=up) for up in (True, False)]
+CASES = {
+    "healthy": (cinder(), ""),
+    "mistyped backend": (cinder({"volume_backend_name": "b"}), "type-backend-unknown"),
+    "unknown spec": (cinder({"tier": "gold"}), "type-spec-unmatched"),
+    "scoped spec": (cinder({"site:tier": "gold", "multiattach": "<is> True"}), ""),
+    "boolean as text": (cinder({"multiattach": "True"}), "type-spec-unmatched"),
+    "other zone": (cinder({"RESKEY:availability_zones": "east, west"}), "type-spec-unmatched"),
+    "lagging allocation": (cinder(gib=200), "pool-oversubscribed type-without-capacity"),
+    "reported provisioning": (cinder(gib=200, pool={"provisioned_capacity_gb": 3}), ""),
+    "little room": (cinder(gib=190), "pool-nearly-full"),
+    "full": (cinder(pool={"free_capacity_gb": 0}), "pool-full type-without-capacity"),
+    "thick type": (cinder({"provisioning:type": "thick"}, gib=10), "type-without-capacity"),
+    "infinite": (cinder(gib=999, pool={"free_capacity_gb": "infinite"}), ""),
+    "storage down": (cinder(pool={"backend_state": "down"}), "storage-unreachable type-backend-unavailable"),
+    "driver not started": (cinder(pools=[]), "storage-unreachable type-backend-unavailable"),
+    "disabled": (cinder(service={"is_disabled": True}), "type-backend-unavailable service-disabled"),
+    "disabled under another name": (
+        cinder({"volume_backend_name": "ssd"}, service={"is_disabled": True, "backend_name": "ssd"}),
+        "type-backend-unavailable service-disabled",
+    ),
+    "mistyped beside a disabled one": (
+        cinder({"volume_backend_name": "b"}, service={"is_disabled": True}),
+        "type-backend-unknown service-disabled",
+    ),
+    "down under another name": (
+        cinder({"volume_backend_name": "ssd"}, service={"is_up": False}, usage={POOL: Usage(1, 1, {"t"})}),
+        "service-down type-backend-unavailable",
+    ),
+    "frozen": (cinder(service={"is_frozen": True}), "type-backend-unavailable service-frozen"),
+    "retired": (cinder(service={"is_up": False, "is_disabled": True}, usage={}, types=[]), "service-dead"),
+    "retired with volumes": (cinder(service={"is_up": False, "is_disabled": True}, types=[]), "service-down"),
+    "cluster with a dead member": (cinder(services=[SCHEDULER, *MEMBERS]), "service-dead"),
+    "no scheduler": (cinder(services=[SERVICE], pools=None), "scheduler-down"),
+    "no default type": (cinder(lacks_default_type=True), "default-type-missing"),
+    "stranded": (cinder(usage={"rbd:volumes@a#a": Usage(2, 5)}), "volumes-stranded"),
+    "services not seen": (cinder({"tier": "x"}, services=None, usage={"old@a#a": Usage(2, 5)}), ""),
+    "running": (with_volume("extending", 5), ""),
+    "stuck": (with_volume("extending", 61), "volume-stuck"),
+    "interrupted move": (with_volume("retyping", 5, service=RESTARTED), "volume-move-stuck"),
+    "half reset move": (with_volume("available", 61, "migrating"), "volume-move-stuck"),
+    "backup across a restart": (with_volume("backing-up", 5, service=RESTARTED), ""),
+    "failed move": (with_volume("in-use", 1, "error"), "volume-move-failed"),
+    "shelved": (with_volume("reserved", 61), "volume-reserved"),
+    "transfer": (with_volume("awaiting-transfer", 61), ""),
+    "error": (with_volume("error_extending", 0), "volume-error"),
+    "refused": (with_volume("error", 0, on=""), "volume-not-placed"),
+}
+
+
+@pytest.mark.parametrize(("snapshot", "expected"), CASES.values(), ids=CASES)
+def test_findings(snapshot, expected):
+    assert [finding.id for finding in find_faults(snapshot)] == expected.split()
+
+
+@pytest.mark.parametrize(("size", "expected"), [(50, []), (51, ["pool-oversubscribed"]), (201, ["too-large"])])
+def test_the_closest_pool_gives_the_cause(size, expected):
+    snapshot = cinder(gib=150)
+    snapshot.pools.append(Pool("cinder@b#b", CAPABILITIES | {"volume_backend_name": "b"}))
+
+    assert [*causes(place(snapshot, Request(snapshot.types[0], size)))] == expected
+
+
+ID = volume_id(1)
+IMAGE = f"volume-{ID}"
+RECORD = Record("v", "cinder@a", 2)
+
+
+@pytest.mark.parametrize(
+    ("images", "records", "expected"),
+    [
+        ({IMAGE: 2}, {ID: RECORD}, ""),
+        ({ID: 2}, {ID: RECORD._replace(backend="cinder@twin")}, ""),
+        ({IMAGE: 3}, {ID: RECORD}, "image-larger"),
+        ({IMAGE: 3}, {ID: RECORD._replace(is_encrypted=True)}, ""),
+        ({IMAGE: 1}, {ID: RECORD}, "image-smaller"),
+        ({}, {ID: RECORD}, "image-missing"),
+        ({f"{IMAGE}.backup.base": 2}, {ID: RECORD}, "image-unknown image-missing"),
+        ({IMAGE: 2}, {ID: RECORD._replace(backend="old@a")}, "image-of-other-backend"),
+        ({f"{IMAGE}.deleted": 2}, {}, "image-of-deleted-volume"),
+        ({f"{IMAGE}.deleted": 2, volume_id(2): 2}, {volume_id(2): RECORD._replace(source_id=ID)}, ""),
+        ({}, merged({}, {ID: RECORD}), ""),
+        ({IMAGE: 2}, merged({ID: RECORD}, {}), ""),
+        ({IMAGE: 2}, merged({ID: RECORD}, {ID: RECORD._replace(size=5)}), ""),
+    ],
+)
+def test_storage(images, records, expected):
+    assert [finding.id for finding in differences(["cinder@a", "cinder@twin"], images, records)] == expected.split()
+
+
+def test_the_reference_lists_every_kind():
+    page = (Path(__file__).parents[3] / "docs/reference/audit.md").read_text()
+
+    assert [id for id, kind in KINDS.items() if f"| `{id}` | {kind.severity} |" not in page] == []
