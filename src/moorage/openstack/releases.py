@@ -7,6 +7,9 @@ from typing import Final, TypeAlias
 
 from .profile import ServiceProfile
 
+FORCE_TAG: Final = "moorage.internal/force-image-tag"
+"""Annotation that skips the release check for one tag, so that a forgotten annotation does not disable it for good."""
+DOWNGRADE: Final = "DowngradeNotSupported"
 _RELEASE: Final = re.compile(r"(\d{4})\.([12])(?![0-9])")
 _VERSION: Final = re.compile(r"v?(\d{2})(\.|$)")
 _EXACT_VERSION: Final = re.compile(r"v?(\d{2})\.(\d+)\.(\d+)")
@@ -49,7 +52,7 @@ def upgrade_fault(installed: str, target: str) -> tuple[str, str] | None:
         )
     steps = 2 * (int(end[1]) - int(start[1])) + int(end[2]) - int(start[2])
     if steps < 0:
-        return "DowngradeNotSupported", f"the database is at {installed} and cannot be downgraded to {target}"
+        return DOWNGRADE, f"the database is at {installed} and cannot be downgraded to {target}"
     # Only the first release of a year may skip its successor.
     if steps > (2 if start[2] == "1" else 1):
         return (

@@ -11,7 +11,7 @@ from pathlib import Path
 import yaml
 from tests.e2e.cloud import Cloud, cloud, condition, holds
 from tests.e2e.example import QUICK
-from tests.e2e.one_machine.machine import machine
+from tests.e2e.one_machine.machine import Machine, machine
 from tests.real.volumes import VolumeClient
 
 from moorage.app.cluster import resource_of
@@ -35,6 +35,7 @@ class CinderDeployment:
     kubeconfig: Path
     ceph: Ceph
     openstack: VolumeClient | None = None
+    machine: Machine | None = None
 
     def export(self, name):
         return self.folder / "exports" / name
@@ -111,7 +112,7 @@ async def session(deployment):
         yield Session(opened.client)
 
 
-async def _deploy(deployment):
+async def _deploy(deployment, spec):
     documents = [
         item for file in sorted((EXAMPLES / "cinder").glob("*.yaml")) for item in yaml.safe_load_all(file.read_text())
     ]
@@ -119,6 +120,7 @@ async def _deploy(deployment):
     named["Keystone", "keystone"]["spec"] |= QUICK
     named["Secret", "cinder-service-user"]["stringData"]["password"] = PASSWORD
     named["Cinder", "cinder"]["spec"]["backup"] = {"enabled": True, "ceph": deployment.pool("backups", "backup")}
+    named["Cinder", "cinder"]["spec"] |= spec
     async with session(deployment) as api:
         await api.apply(documents)
         await api.store_key("backup", deployment.ceph.create_user("backup", "backups"))
@@ -130,14 +132,15 @@ async def _deploy(deployment):
 
 
 @contextlib.contextmanager
-def deployed(folder):
+def deployed(folder, *arguments, **spec):
+    """`arguments` go to `moorage up`, and `spec` to the Cinder."""
     mounts = []
     for name in EXPORTS:
         export = folder / "exports" / name
         export.mkdir(parents=True)
         export.chmod(0o777)
         mounts += ["--nfs-mount", f"{NFS_SERVER}:/{name}={export}"]
-    with ceph(folder / "ceph") as storage, machine(folder, *mounts) as up:
-        deployment = CinderDeployment(folder, up.kubeconfig, storage)
-        asyncio.run(_deploy(deployment))
+    with ceph(folder / "ceph") as storage, machine(folder, *mounts, *arguments) as up:
+        deployment = CinderDeployment(folder, up.kubeconfig, storage, machine=up)
+        asyncio.run(_deploy(deployment, spec))
         yield deployment

@@ -13,7 +13,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.names import dns1035_label
 from moorage.core.urls import url_fault, without_user
 from moorage.openstack import validation
-from moorage.openstack.releases import release_of_tag, upgrade_fault
+from moorage.openstack.releases import release_of_tag
 from moorage.openstack.types import Deployment
 from moorage.runtime.parsing import text_at
 from moorage.schema.fielderror import FieldError, forbidden, invalid
@@ -22,6 +22,7 @@ from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdic
 from . import extra_config, invariants, queues
 from .edits import edit_warnings
 from .transport import vhost_fault
+from .upgrade.path import path_fault
 
 MAX_NAME: Final = 43
 """The name of the CronJob `<name>-db-purge` may have 52 characters."""
@@ -57,9 +58,9 @@ def _check_upgrade(cinder: Cinder, old: JsonObject) -> Iterator[Finding]:
     release = cinder.spec.open_stack_release
     installed = text_at(old, "status", "installedRelease")
     target = text_at(old, "status", "targetRelease")
-    if installed and (fault := upgrade_fault(installed, release)):
+    if fault := path_fault(cinder, installed, target, text_at(old, "status", "upgradePhase")):
         yield invalid(path, release, fault[1])
-    elif target and target != release:
+    elif target and release not in (target, installed):
         yield f"{path}: an upgrade to {target} is in progress and may have changed the database; finish it first"
 
 

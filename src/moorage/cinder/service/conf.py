@@ -39,6 +39,7 @@ _SCRIPTS: Final = (
     "sudo",
     "try_broker.py",
     "try_identity.py",
+    "try_image.py",
 )
 
 

@@ -1,5 +1,6 @@
 """Choose the next step for a Cinder. The backend controller runs the volume services.
 
+A new image is tested first.
 An upgrade follows Cinder's rolling procedure: migrate the schema; replace the scheduler, the volume services, the
 backup service and the API, in that order; then migrate the data and restart the services to unpin their RPC versions.
 """
@@ -23,6 +24,7 @@ from moorage.openstack.jobs import JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.openstack.pods import API
 from moorage.runtime.children import Ensure, Project, Prune, Remove
+from moorage.runtime.parsing import text_at
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
 from moorage.runtime.pod_failures import with_rollout_causes
 from moorage.runtime.projection import KEEP, replaced, rolled_out
@@ -34,6 +36,8 @@ from .decide_backends import backends_projected, migration, orphans_removed, vol
 from .network import held_egress, network_policy
 from .render import SharedObjects
 from .state import CheckHealth, CinderState, Plan, RuleResult
+from .upgrade import gate, trial
+from .upgrade.path import path_fault
 from .verdict import request_failure
 
 HEALTHY_FOR: Final = 30.0
@@ -90,16 +94,19 @@ def release_fault(state: CinderState) -> Stalled | None:
         message = f"image tag {spec.image.tag} is release {tagged}, but spec.openStackRelease is {target}"
         return Stalled("ImageReleaseMismatch", message)
     started = status.target_release if status.upgrade_phase in ("RollingUpdate", "Migrating") else None
-    if started not in (None, target) and started != state.installed:
+    if started not in (None, target) and state.installed not in (started, target):
         message = f"the database is already at {started}; set spec.openStackRelease back to finish that upgrade"
         return Stalled("UpgradeTargetChanged", message)
-    fault = releases.upgrade_fault(state.installed, target) if state.installed else None
+    fault = path_fault(state.cinder, state.installed, status.target_release, status.upgrade_phase)
     return Stalled(*fault) if fault else None
 
 
 def schema(state: CinderState) -> RuleResult:
     if fault := release_fault(state):
         return fault
+    if state.candidate and not state.candidate.fallback:
+        return migration_blocker(state) or trial.next_step(state, state.candidate)
+
     reasons = ("ExpandInProgress", "ExpandFailed") if state.upgrading else ("DBSyncInProgress", "DBSyncFailed")
     job = manifests.db_sync(state.cinder, state.baseline)
     step = state.job_step("Database", job, JobReasons(*reasons, _POLL))
@@ -194,17 +201,45 @@ def api(state: CinderState) -> RuleResult:
 def data_migrated(state: CinderState) -> RuleResult:
     """Finish an upgrade. The next reconcile sees the completed Job, and records the release as installed."""
     if not state.upgrading:
-        return Satisfied("DatabaseSynced")
+        return _remove_abandoned_migration(state) or _restart(state) or Satisfied("DatabaseSynced")
     if waits_for := _outdated(state, None):
-        message = f"replacing {waits_for}"
-        for component in (SCHEDULER, API):  # the upgrade does not wait for the others to become ready
-            message = with_rollout_causes(message, _deployment(state, component), state.pod_failures.get(component))
-        return Waiting("UpgradeRollingUpdate", message, after=_POLL)
+        return Waiting("UpgradeRollingUpdate", _upgrade_progress(state, f"replacing {waits_for}"), after=_POLL)
+
     job = manifests.db_migrate(state.cinder, state.baseline)
     step = state.job_step("Database", job, JobReasons("MigrateInProgress", "MigrateFailed", _POLL))
     if isinstance(step, Plan):
         return feature_problem(state, "DatabaseCluster") or step
     return step or Waiting("MigrateInProgress", "the data migration has completed", after=1)
+
+
+def _remove_abandoned_migration(state: CinderState) -> Plan | None:
+    """The next attempt at that upgrade would take the Job for its own, and skip its phases."""
+    job = state.owned(JOB, manifests.DB_MIGRATE)
+    if job is None or is_terminating(job) or state.cinder.status.target_release in (None, state.installed):
+        return None
+    return Plan("Database", (Remove(JOB, job),))
+
+
+def _restart(state: CinderState) -> Waiting | None:
+    """An upgrade is complete once the services work without their pinned RPC versions."""
+    if state.cinder.status.target_release != state.cinder.spec.open_stack_release:
+        return None
+
+    if waits_for := _outdated(state, None):
+        message = _upgrade_progress(state, f"restarting {waits_for} to use the release's RPC versions")
+        return Waiting("UpgradeRestarting", message, after=_POLL)
+    if failure := request_failure(state):
+        return Waiting("UpgradeRestarting", f"waiting for the API: {failure.message}", after=_POLL)
+    return None
+
+
+def _upgrade_progress(state: CinderState, message: str) -> str:
+    if paused := gate.pause(state):
+        return paused.message
+
+    for component in (SCHEDULER, API):
+        message = with_rollout_causes(message, _deployment(state, component), state.pod_failures.get(component))
+    return message
 
 
 def healthy(state: CinderState) -> RuleResult:
@@ -274,9 +309,11 @@ def _rollout(state: CinderState, component: str, reason: str, expected: str | No
 
 def _rollout_waits_for(state: CinderState, component: str) -> str:
     """The scheduler tries each new baseline first, because the API would become ready even with a broken one."""
-    if state.upgrading:
-        return _outdated(state, component)
     live = _deployment(state, component)
+    running = baseline_of(live)
+    if state.upgrading or (running and running.image.reference != state.baseline.image.reference):
+        return _outdated(state, component)
+
     changes = live is not None and annotation_of(live) != state.baseline.annotation
     return _outdated(state, VOLUME) if changes else ""
 
@@ -284,13 +321,18 @@ def _rollout_waits_for(state: CinderState, component: str) -> str:
 def _outdated(state: CinderState, before: str | None) -> str:
     """Name the first service, ahead of component `before` in upgrade order, that does not run the current baseline.
 
-    Volume and backup services need not be ready, so that broken storage cannot stall an upgrade.
+    Volume and backup services need to work only if they did before the image changed.
     """
+    awaited = gate.awaited(state)
+
+    def is_settled(live: JsonObject | None) -> bool:
+        return replaced(live) and text_at(live, "metadata", "name") not in awaited
+
     current = state.baseline.annotation
     stages = (
         (SCHEDULER, "the scheduler", [_deployment(state, SCHEDULER)], rolled_out),
-        (VOLUME, "the volume services", state.volume_deployments, replaced),
-        (BACKUP, "the backup service", filter(None, [_deployment(state, BACKUP)]), replaced),
+        (VOLUME, "the volume services", state.volume_deployments, is_settled),
+        (BACKUP, "the backup service", filter(None, [_deployment(state, BACKUP)]), is_settled),
         (API, "the API", [_deployment(state, API)], rolled_out),
     )
     for component, description, deployments, finished in stages:
@@ -327,7 +369,7 @@ GROUPS: Final[Groups[CinderState, Plan]] = (
         Rule("DatabaseReady", decide_trials.database_tested, blocking=False),
         Rule("DatabaseReady", adoption.checked),
     ),
-    (Rule("DatabaseReady", schema), Rule("BootstrapReady", registered, blocking=False)),
+    (Rule("DatabaseReady", trial.retried, blocking=False), Rule("DatabaseReady", schema), Rule("BootstrapReady", registered, blocking=False)),
     (
         Rule("SchedulerReady", scheduler, blocking=False),
         Rule("BackupReady", backup, blocking=False),

@@ -18,6 +18,7 @@ from .decide import migration_blocker, release_fault
 from .decide_trials import identity_progress, progress_of
 from .render import Unrendered
 from .state import CinderState
+from .upgrade import gate, trial
 
 _RELEASE: Final = ("spec.openStackRelease", "spec.image")
 
@@ -42,11 +43,13 @@ def _holds(state: CinderState, database: Condition | None) -> Iterator[HeldChang
 
     if fault := release_fault(state) or migration_blocker(state):
         yield HeldChange(fault.reason, "", fault.message, _RELEASE)
+    yield trial.held_image(state)
     if database is not None and database.reason in (EXISTING_DATABASE, "DBSyncFailed", "ExpandFailed"):
         is_about_server = state.is_moving or database.reason == EXISTING_DATABASE
         yield HeldChange(database.reason, "", database.message, ("spec.database",) if is_about_server else _RELEASE)
 
     yield _behind_scheduler(state)
+    yield gate.pause(state)
     if state.cinder.spec.backup_target:
         yield held_backup_change(state)
 

@@ -58,6 +58,7 @@ from .credentials import Secrets, secret_names
 from .render import render_shared
 from .state import ApiHealth, CinderState
 from .storage_access import MountedFiles, storage_access
+from .upgrade.candidate import TRIAL, Candidate, candidate_of
 
 PURGE_JOBS: Final = "cinder/purge-jobs"
 """Jobs by the UID of their CronJob."""
@@ -66,6 +67,7 @@ _SERVED: Final = tuple(f"-{served_suffix(name)}" for name in connections.NAMES)
 _CHILDREN: Final = (
     (SECRET, (f"-{CONNECTION_SECRET}", f"-{DB_CHECK}", f"-{MIGRATION}", *_SERVED, *_TRIALS)),
     (JOB, (f"-{DB_CHECK}", f"-{manifests.DB_SYNC}", f"-{manifests.DB_MIGRATE}", f"-{manifests.BOOTSTRAP}", *_TRIALS)),
+    (JOB, (f"-{TRIAL}",)),
     (CRON_JOB, (f"-{manifests.DB_PURGE}",)),
     (DEPLOYMENT, ("", f"-{SCHEDULER}", f"-{BACKUP}")),
     (NETWORK_POLICY, ("",)),
@@ -113,6 +115,10 @@ async def observe(
     if check_job := ctx.cache.get(JOB, Key(key.namespace, storage_check.job_name(f"{key.name}-{BACKUP}"))):
         live[JOB.kind, check_job["metadata"]["name"]] = check_job
 
+    candidate = _candidate(cinder, deployments, live)
+    if candidate and candidate.fallback:
+        cinder = candidate.fallback
+
     target = backup_target(
         cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
     )
@@ -142,6 +148,7 @@ async def observe(
         rendered=render_shared(served, trials, secrets, _policy(ctx, cinder), release, _running_config(ctx, key, live)),
         mounted=mounted,
         installed=installed,
+        candidate=candidate,
         backends=backends,
         access=storage_access(backends, mounted) if migrates else None,
         backup_target=target,
@@ -165,6 +172,19 @@ async def observe(
 
     state = replace(state, probed=await probe_api(ctx, state))
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
+
+
+def _candidate(
+    cinder: Cinder, deployments: Iterable[JsonObject], live: Mapping[tuple[str, str], JsonObject]
+) -> Candidate | None:
+    meta = cinder.metadata
+    own_jobs = {name: job for (kind, name), job in live.items() if kind == JOB.kind and controlled_by(job, meta.uid)}
+    return candidate_of(
+        cinder,
+        [item for item in deployments if controlled_by(item, meta.uid)],
+        sync=own_jobs.get(f"{meta.name}-{manifests.DB_SYNC}"),
+        trial=own_jobs.get(f"{meta.name}-{TRIAL}"),
+    )
 
 
 def _with_backup_change(
@@ -234,7 +254,7 @@ def _running_config(ctx: ReconcileContext, key: Key, live: Mapping[tuple[str, st
 
 
 def _installed_release(cinder: Cinder, live: Mapping[tuple[str, str], JsonObject]) -> str | None:
-    """An upgrade is complete as soon as its last Job is, even if the status does not say so yet."""
+    """A release is installed as soon as its last Job is complete, even if the status does not say so yet."""
     job = live.get((JOB.kind, f"{cinder.metadata.name}-{manifests.DB_MIGRATE}"))
     if (
         job is not None

@@ -36,6 +36,7 @@ from .decide_trials import database_tested
 from .holds import held_change
 from .render import SharedObjects
 from .state import CinderState
+from .upgrade import gate, trial
 
 _REFUSED: Final = ("ForeignObject", "WriteRefused")
 _RELEASE_FAULTS: Final = (
@@ -43,7 +44,7 @@ _RELEASE_FAULTS: Final = (
 )  # fmt: skip
 _PHASES: Final = {
     "ExpandInProgress": "Expanding", "ExpandFailed": "Expanding", "UpgradeRollingUpdate": "RollingUpdate",
-    "MigrateInProgress": "Migrating", "MigrateFailed": "Migrating",
+    "MigrateInProgress": "Migrating", "MigrateFailed": "Migrating", "UpgradeRestarting": "Restarting",
 }  # fmt: skip
 """The upgrade phase that each reason of DatabaseReady stands for."""
 EXTRA_CONFIG: Final = "ExtraConfigHealthy"
@@ -58,7 +59,7 @@ REASONS: Final = {
     "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired", *_REFUSED),
     "DatabaseReady": (
         "DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", EXISTING_DATABASE, *_PHASES, *_RELEASE_FAULTS,
-        *_REFUSED, *features.DATABASE_REASONS, *TRIAL_REASONS,
+        *_REFUSED, *features.DATABASE_REASONS, *TRIAL_REASONS, trial.TESTING,
     ),
     "BootstrapReady": (
         "BootstrapComplete", "BootstrapNotRequired", "BootstrapInProgress", "BootstrapFailed", *_REFUSED,
@@ -146,6 +147,7 @@ def _status(state: CinderState, database: Condition | None) -> JsonObject:
         "backends": sum(not backend.deleting for backend in state.backends),
         "volumeServices": sorted(services[:MAX_VOLUME_SERVICES], key=lambda service: service["backend"]) or None,
         "backupTarget": _backup_target(state),
+        "upgradeRequires": gate.required_services(state) or None,
         **_release_status(state, database),
     }
 
@@ -203,7 +205,7 @@ def _events(state: CinderState, status: JsonObject) -> Iterator[Event]:
     before = state.cinder.status
     if status.get("targetRelease") not in (None, before.target_release):
         yield Event("Normal", "UpgradeStarted", f"upgrading from {state.installed} to {status['targetRelease']}")
-    if before.installed_release and status.get("installedRelease") not in (None, before.installed_release):
+    if before.target_release and status.get("installedRelease") == before.target_release and not status["upgradePhase"]:
         yield Event("Normal", "UpgradeComplete", f"release {status['installedRelease']} is installed")
 
     if isinstance(state.backup, BackupFiles):

@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.names import BACKUP, SCHEDULER
 from moorage.cinder.workload.storage_check import StorageChange
 from moorage.core.conditions import Condition
 from moorage.core.health import Check
@@ -19,7 +20,7 @@ from moorage.core.secret_data import SecretFault
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
-from moorage.openstack.kinds import JOB
+from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.database import is_move
 from moorage.runtime.children import ChildAction, Create, Prune, Refusal, Remove
 from moorage.runtime.pipeline import Satisfied
@@ -30,6 +31,7 @@ from .backup_target import BackupTarget
 from .connections import Trials
 from .render import SharedObjects, Unrendered
 from .storage_access import MountedFiles, StorageAccess
+from .upgrade.candidate import Candidate, running_images
 
 Step = Literal[
     "Config", "NetworkPolicy", "Bootstrap", "Database", "Scheduler", "Backup", "APIDeployment", "Orphans", "Prune",
@@ -76,7 +78,8 @@ class CinderState:
     Args:
         cinder: has the served database, broker and service user, while `declared` ones await their trial.
         mounted: the files of the volume services, if anything needs them.
-        installed: the release of the last completed installation or upgrade.
+        installed: the release to which the data was last migrated.
+        candidate: the declared image, until it has passed its trial. Its fallback, if any, stands in for `declared`.
         access: the keys and exports of all backends, if migration is on.
         backup_change: the backup target's new settings or key, while they need a test before the service gets them.
         held_backup: the files of the backup service until then.
@@ -98,6 +101,7 @@ class CinderState:
     now: datetime
     rendered: SharedObjects | Unrendered
     installed: str | None = None
+    candidate: Candidate | None = None
     backends: tuple[AttachedBackend, ...] = ()
     mounted: MountedFiles = field(default_factory=dict, repr=False)
     access: StorageAccess | None = None
@@ -143,6 +147,13 @@ class CinderState:
     @property
     def upgrading(self) -> bool:
         return self.installed not in (None, self.cinder.spec.open_stack_release)
+
+    @property
+    def is_changing_image(self) -> bool:
+        """Whether an upgrade is unfinished, or a service has another image of the same release."""
+        own = filter(None, (self.owned(DEPLOYMENT, suffix) for suffix in ("", SCHEDULER, BACKUP)))
+        others = running_images([*own, *self.volume_deployments]).keys() - {self.cinder.spec.image.reference}
+        return bool(others or self.upgrading or self.cinder.status.target_release)
 
     @property
     def is_moving(self) -> bool:

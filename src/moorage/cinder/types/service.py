@@ -399,9 +399,12 @@ class CinderStatus(Model):
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Block Storage API.")
-    installed_release: str | None = field(None, doc="The release of the last completed installation or upgrade.")
+    installed_release: str | None = field(None, doc="The release to which the data was last migrated.")
     target_release: str | None = field(None, doc="The release of an upgrade in progress.")
-    upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate, then Migrating.")
+    upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate, Migrating, then Restarting.")
+    upgrade_requires: tuple[str, ...] = field(
+        (), doc="The volume and backup Deployments that must work for an upgrade to continue.", default_in_schema=False
+    )
     backends: int | None = field(None, doc="Number of attached backends.", format="int32")
     backup_target: BackupTargetStatus | None = field(None, doc="The CinderBackupBackend in use.")
     volume_services: tuple[VolumeServiceStatus, ...] = field(

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
 
 from moorage.keystone.types.service import PROFILE, Keystone
-from moorage.openstack.releases import major_of_tag, tag_upgrade_fault
+from moorage.openstack.releases import DOWNGRADE, FORCE_TAG, major_of_tag, tag_upgrade_fault
 from moorage.runtime.parsing import text_at
 from moorage.schema.fielderror import invalid
 from moorage.schema.review import Review, Verdict
 
-FORCE_TAG: Final = "moorage.internal/force-image-tag"
-"""Annotation that skips the release check for one tag, so that a forgotten annotation does not disable it for good."""
 
 
 def release_fault(keystone: Keystone, installed: str | None) -> tuple[str, str] | None:
@@ -23,7 +20,7 @@ def release_fault(keystone: Keystone, installed: str | None) -> tuple[str, str] 
     reason, message = fault
     unless = (
         "If you restored a database backup of that release"
-        if reason == "DowngradeNotSupported"
+        if reason == DOWNGRADE
         else "To risk errors while both releases run"
     )
     return reason, f"{message}. Set the tag back to {installed}. {unless}, add the annotation {FORCE_TAG}={tag}"

@@ -1,0 +1,83 @@
+"""Recognize a declared image that has not passed its trial. The db-sync Job records the last one that did."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from moorage.cinder.types.service import Cinder
+from moorage.cinder.workload.baseline import baseline_of
+from moorage.core.digest import json_digest
+from moorage.core.edits import is_forced
+from moorage.core.health import PROBE_AT
+from moorage.core.meta import JsonObject
+from moorage.openstack import jobs
+from moorage.openstack.releases import upgrade_fault
+from moorage.openstack.trial.decide import trial_suffix
+from moorage.openstack.types import Image
+
+TRIAL: Final = trial_suffix("image")
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A declared image that neither the schema nor a pod may get yet.
+
+    Args:
+        inputs: those of the trial's Job.
+        revision: the value of the annotation that skips the trial.
+        rejection: the stored message of its hold, if it has failed before.
+        fallback: the Cinder with its running image, through which other edits apply after a rejection.
+    """
+
+    image: Image
+    inputs: list[object]
+    revision: str
+    rejection: str
+    fallback: Cinder | None
+
+
+def candidate_of(
+    cinder: Cinder, deployments: Sequence[JsonObject], sync: JsonObject | None, trial: JsonObject | None
+) -> Candidate | None:
+    """The arguments are the Cinder's own Deployments and Jobs."""
+    image = cinder.spec.image
+    running = running_images(deployments)
+    if not running:
+        return None
+
+    # An upgrade may have migrated the schema although every pod still has the previous image.
+    is_abandoned = cinder.status.target_release not in (None, cinder.spec.open_stack_release)
+    is_running = set(running) == {image.reference} and not is_abandoned
+    is_synced = sync is not None and sync["spec"]["template"]["spec"]["containers"][0]["image"] == image.reference
+    if is_running or is_synced:
+        return None
+
+    meta = cinder.metadata
+    inputs: list[object] = [image.reference, meta.generation, meta.annotations.get(PROBE_AT, "")]
+    revision = f"image-{json_digest([image.reference])[:8]}"
+    has_passed = trial and jobs.job_state(trial) == "complete" and jobs.input_hash(trial) == json_digest(inputs)
+    if has_passed or is_forced(meta.annotations, revision):
+        return None
+
+    held = cinder.status.held_change
+    rejection = held.message if held and held.revision == revision else ""
+    return Candidate(image, inputs, revision, rejection, _fallback(cinder, running) if rejection else None)
+
+
+def running_images(deployments: Sequence[JsonObject]) -> dict[str, Image]:
+    return {baseline.image.reference: baseline.image for baseline in map(baseline_of, deployments) if baseline}
+
+
+def _fallback(cinder: Cinder, running: dict[str, Image]) -> Cinder | None:
+    """An unfinished rollout must not advance, and a database that was restored for a downgrade must not be migrated."""
+    installed = cinder.status.installed_release
+    if len(running) > 1 or cinder.status.target_release:
+        return None
+    if installed is None or upgrade_fault(installed, cinder.spec.open_stack_release):
+        return None
+
+    [image] = running.values()
+    spec = cinder.spec.model_copy(update={"image": image, "open_stack_release": installed})
+    return cinder.model_copy(update={"spec": spec})

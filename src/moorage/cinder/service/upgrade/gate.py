@@ -1,0 +1,79 @@
+"""Pause the rollout of an image while a volume or backup service that worked does not.
+
+A service that has been down since before the rollout is replaced but not awaited, so broken storage stalls no upgrade.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from moorage.cinder.service.backup_status import backup_check
+from moorage.cinder.service.state import CinderState
+from moorage.cinder.workload.availability import STARTING
+from moorage.cinder.workload.names import BACKUP, volume_deployment
+from moorage.core.digest import json_digest
+from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.health import Result, health_of
+from moorage.core.listing import join_limited
+from moorage.runtime.projection import rolled_out
+
+_MAX_LISTED: Final = 3
+
+
+class _Service(NamedTuple):
+    """`failure` is empty while the service is up or starting."""
+
+    deployment: str
+    is_up: bool
+    failure: str
+
+
+def required_services(state: CinderState) -> list[str]:
+    """The Deployments that have worked at any time since the image change began, for the status."""
+    if not state.is_changing_image:
+        return []
+
+    stored = set(state.cinder.status.upgrade_requires)
+    return sorted(item.deployment for item in _services(state) if item.is_up or item.deployment in stored)
+
+
+def awaited(state: CinderState) -> dict[str, str]:
+    """The required Deployments that do not work now, each with its failure unless it is only starting."""
+    required = set(state.cinder.status.upgrade_requires)
+    if not required or is_forced(state.cinder.metadata.annotations, _revision(state)):
+        return {}
+    return {item.deployment: item.failure for item in _services(state) if item.deployment in required and not item.is_up}
+
+
+def pause(state: CinderState) -> HeldChange | None:
+    failures = [failure for failure in awaited(state).values() if failure]
+    if not failures or not state.is_changing_image or state.candidate:
+        return None
+
+    revision = _revision(state)
+    message = (
+        f"the upgrade is paused, because a service that worked before fails: {join_limited(failures, _MAX_LISTED)}."
+        f" Repair it, revert spec.image, or continue with the annotation {FORCE_ROLLOUT}={revision}"
+    )
+    return HeldChange("UpgradePaused", revision, message, ("spec.image",))
+
+
+def _revision(state: CinderState) -> str:
+    return f"upgrade-{json_digest([state.cinder.spec.image.reference])[:8]}"
+
+
+def _services(state: CinderState) -> Iterator[_Service]:
+    deployments = {item["metadata"]["name"]: item for item in state.volume_deployments}
+    for backend in state.backends:
+        name = volume_deployment(state.name, backend.name)
+        if backend.deleting or name not in deployments:
+            continue
+
+        is_up = backend.service["ready"] and rolled_out(deployments[name])  # the backend's status may lag
+        fails = backend.service.get("reason") not in (None, STARTING) or health_of(backend.stored).is_failing
+        yield _Service(name, is_up, f"backend {backend}" if fails else "")
+
+    if check := backup_check(state):
+        failure = f"the backup service ({check.message})" if check.fails else ""
+        yield _Service(f"{state.name}-{BACKUP}", check.result is Result.PASSED, failure)

@@ -1,0 +1,107 @@
+"""Test a new image in a Job, against the drivers in use, the scheduler's plugins and the database."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.cinder.service.manifests import DB_SYNC
+from moorage.cinder.service.state import CinderState, Plan, RuleResult
+from moorage.cinder.workload import pods
+from moorage.cinder.workload.names import BACKUP
+from moorage.core.digest import json_digest
+from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
+from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.outcome import Stalled, Waiting
+from moorage.openstack import jobs
+from moorage.openstack.kinds import DEPLOYMENT, JOB
+from moorage.runtime.children import Remove
+from moorage.runtime.parsing import value_at
+from moorage.runtime.pipeline import NOT_APPLICABLE
+
+from .candidate import TRIAL, Candidate
+
+TESTING: Final = "TestingImage"
+_REASONS: Final = jobs.JobReasons(TESTING, CHANGE_HELD_BACK, jobs.MAX_POLL)
+_NO_DRIVER: Final = "ImageMissingDriverDependencies"
+
+
+def next_step(state: CinderState, candidate: Candidate) -> Plan | Waiting | Stalled:
+    sync = state.owned(JOB, DB_SYNC)
+    if jobs.job_state(sync) == "running" and value_at(sync, "status", "ready"):
+        return Waiting(TESTING, "the image is tested once the schema migration has ended", after=jobs.MAX_POLL)
+
+    step = state.job_step("Database", _job(state, candidate), _REASONS)
+    if isinstance(step, Plan | Stalled):
+        return step
+    if held := held_image(state):
+        return Waiting(CHANGE_HELD_BACK, held.message, after=jobs.MAX_POLL)
+
+    message = f'Job "{state.name}-{TRIAL}" is testing image {candidate.image.reference}'
+    return Waiting(TESTING, message, after=jobs.MAX_POLL)
+
+
+def retried(state: CinderState) -> RuleResult:
+    """Repeat the trial of a rejected image without blocking other edits, and delete the Job after the rollout."""
+    candidate = state.candidate
+    if candidate is not None:
+        return next_step(state, candidate) if candidate.fallback else NOT_APPLICABLE
+
+    job = state.owned(JOB, TRIAL)
+    if job is None or is_terminating(job) or state.is_changing_image:
+        return NOT_APPLICABLE
+    return Plan("Database", (Remove(JOB, job),))
+
+
+def held_image(state: CinderState) -> HeldChange | None:
+    candidate = state.candidate
+    if candidate is None:
+        return None
+
+    message = candidate.rejection  # a retry does not clear the result
+    if cause := _failure(state, candidate):
+        message = (
+            f"image {candidate.image.reference} is not rolled out, because it has not passed its test: {cause}."
+            " The test is repeated every minute. Fix or revert spec.image, or force the change with the annotation"
+            f" {FORCE_ROLLOUT}={candidate.revision}"
+        )
+    return HeldChange("TrialFailed", candidate.revision, message, ("spec.image",)) if message else None
+
+
+def _failure(state: CinderState, candidate: Candidate) -> str | None:
+    job = state.owned(JOB, TRIAL)
+    if job is None or jobs.input_hash(job) != json_digest(candidate.inputs):
+        return None
+
+    name = job["metadata"]["name"]
+    phase = jobs.job_state(job)
+    if phase == "failed" and not candidate.rejection:
+        return state.pod_failures.get(name, f'see the log of Job "{name}"')
+
+    # The failures that were observed before this Job was created belong to its predecessor.
+    return state.pod_failures.get(name) if phase != "ending" and job.get("status") else None
+
+
+def _job(state: CinderState, candidate: Candidate) -> JsonObject:
+    template = pods.manage_template(state.cinder, state.baseline.model_copy(update={"image": candidate.image}), ())
+    command = pods.script("try_image.py", pods.CONFIG_FILE, *_drivers(state))
+    template["spec"]["containers"][0] |= {"name": "trial", "command": command}
+
+    manifest = jobs.job(state.cinder.instance, TRIAL, candidate.inputs, template)
+    manifest["spec"] |= {"backoffLimit": 0, "activeDeadlineSeconds": 900}  # this includes pulling the image
+    return manifest
+
+
+def _drivers(state: CinderState) -> list[str]:
+    """Leave out a driver that the running image lacks too."""
+    drivers = {
+        f"{backend.text('type')} volume"
+        for backend in state.backends
+        if backend.projected and backend.service.get("reason") != _NO_DRIVER
+    }
+
+    diagnosis = state.backup_pod.diagnosis
+    lacks_driver = diagnosis is not None and diagnosis.reason == _NO_DRIVER
+    if state.backup_target and state.owned(DEPLOYMENT, BACKUP) and not lacks_driver:
+        drivers.add("NFS backup" if state.backup_target.nfs else "RBD backup")
+
+    return sorted(drivers)
