@@ -24,9 +24,17 @@ from moorage.node.network.addresses import claim
 from moorage.node.pods import launch, worker
 from moorage.node.pods.container import alive, is_supervised
 from moorage.node.pods.shim import write_json
+from moorage.runtime.pod_failures import pod_failure
 
 from .conftest import Machine, is_ready, phase, pod
 
+_LAST_REQUEST = """
+import signal, sys, urllib.request
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+print("started")
+signal.sigwait([signal.SIGTERM])
+print(urllib.request.urlopen(sys.argv[1]).status)
+"""
 _NODE = """
 import asyncio, sys
 from pathlib import Path
@@ -102,11 +110,47 @@ async def test_exclusive_pod_waits_for_its_terminating_predecessor(machine: Mach
     await machine.client.create(PODS, new)
     if restart:
         await machine.start()
-    state = container_status(await machine.until(PODS, "new", container_status))["state"]
+    waiting = await machine.until(PODS, "new", container_status)
     (machine.data.parent / "fifo").write_text("go\n")
 
-    assert '"old"' in state["waiting"]["message"]
+    assert '"old"' in container_status(waiting)["state"]["waiting"]["message"]
+    assert pod_failure(waiting, str) == ""
     await machine.until(PODS, "new", is_ready)
+
+
+async def test_backing_server_stops_after_its_clients(machine: Machine) -> None:
+    spec = {"selector": {"app": "broker"}, "ports": [{"port": 8080}]}
+    metadata = {"name": "broker", "namespace": "default"}
+    address = (await machine.client.create(SERVICES, {"metadata": metadata, "spec": spec}))["spec"]["clusterIP"]
+
+    container = {
+        "env": [{"name": "IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
+        "readinessProbe": {"tcpSocket": {"port": 8080}, "periodSeconds": 1},
+    }
+    server = pod("broker", "python3", "-m", "http.server", "--bind", "$(IP)", "8080", container=container)
+    server["metadata"]["labels"] = spec["selector"]
+    server["spec"]["terminationGracePeriodSeconds"] = 0
+    await machine.client.create(PODS, server)
+    await machine.until(PODS, "broker", is_ready)
+
+    await machine.client.create(PODS, pod("client", "python3", "-uc", _LAST_REQUEST, f"http://{address}:8080"))
+    await until(lambda: asyncio.to_thread(machine.log, "client"))
+    await machine.stop()
+
+    assert machine.log("client") == ["started", "200"]
+
+
+async def test_container_killed_by_a_stop_is_no_failure(machine: Machine) -> None:
+    unready = {"readinessProbe": {"exec": {"command": ["/bin/false"]}}}
+    await machine.client.create(PODS, pod("slow", *FOREVER, container=unready, terminationGracePeriodSeconds=0))
+    await machine.until(PODS, "slow", phase("Running"))
+
+    await machine.stop()
+    await machine.start()
+    restarted = await machine.until(PODS, "slow", lambda found: container_status(found)["restartCount"])
+
+    assert container_status(restarted)["lastState"]["terminated"]["exitCode"] == 137
+    assert pod_failure(restarted, str) == ""
 
 
 async def test_adopted_pod_stays_ready(machine: Machine) -> None:

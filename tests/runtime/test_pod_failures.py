@@ -71,7 +71,7 @@ def test_a_crash_loop_reads_the_same_in_every_state():
 
 def test_a_crash_without_a_relevant_line_points_to_the_log():
     looping = with_container(state=BACK_OFF, lastState=ended(0, "Completed"), restartCount=1)
-    assert pod_failure(looping, redact).endswith("code 0; see `kubectl logs -n cloud p -c api --previous`")
+    assert pod_failure(looping, redact).endswith("code 0; see `moorage logs pod/p -n cloud -c api`")
 
 
 def test_an_init_container_that_has_since_succeeded_is_no_cause():

@@ -23,6 +23,7 @@ from moorage.core.edits import HeldChange, held_change_of, is_forced
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.health import health_of
 from moorage.core.meta import JsonObject
+from moorage.core.pending_edits import without_notice
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
@@ -89,13 +90,18 @@ class Progress:
     message: str
     quiet: bool = False
     last: JsonObject | None = None
+    has_shown_notice: bool = False
 
     def report(self, line: str) -> None:
-        """Print a line unless it repeats the previous one."""
-        if line != self.message:
-            self.message = line
-            if not self.quiet:
-                click.echo(printable(line))
+        """Print a line unless it repeats the previous one. The notice of a pending edit is printed once."""
+        if line == self.message:
+            return
+
+        self.message = line
+        brief = without_notice(line)
+        if not self.quiet:
+            click.echo(printable(brief if self.has_shown_notice else line))
+        self.has_shown_notice |= brief != line
 
 
 @dataclass(frozen=True)

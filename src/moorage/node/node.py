@@ -26,7 +26,7 @@ from moorage.node.controllers.loop import Controller, run_all
 from moorage.node.images.store import ImageStore
 from moorage.node.network.addresses import PODS as POD_NETWORK
 from moorage.node.network.addresses import claim
-from moorage.node.network.services import is_ready
+from moorage.node.network.services import is_ready, selects
 from moorage.node.network.traffic import ServiceProxy
 from moorage.node.options import HOST_IMAGE, NodeOptions
 from moorage.node.pods.directories import remove
@@ -36,11 +36,13 @@ from moorage.node.pods.orphans import stop_orphans
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.users import record_user_seed
 from moorage.node.pods.worker import Worker
+from moorage.runtime.parsing import text_at
 from moorage.runtime.tasks import first_of
 from moorage.supervision import spawn, supervise
 
 _log = structlog.get_logger("moorage.node")
 _RESUME_INTERVAL = 0.1
+_OPENSTACK_MANAGERS = ("keystone-operator", "cinder-operator")
 
 
 class Node:
@@ -129,20 +131,34 @@ class Node:
         return not any(pod["metadata"]["uid"] in reported and is_ready(pod) for pod in pods)
 
     async def stop_all(self) -> None:
-        """Terminate all pods in parallel. They remain in the API and restart with the next node.
+        """Terminate all pods. They remain in the API and restart with the next node.
 
         Services stop accepting connections first, so pods need not wait for traffic to drain.
+        Backing servers, such as a database or a broker, stop last, because their clients cannot finish without them.
         """
         self._stopping = True
-        await self.traffic.drain()
-        workers = self._all_workers()
+        servers = [worker for worker in self._all_workers() if self._is_backing_server(worker.pod)]
+        await self.traffic.drain(spared=[worker.pod for worker in servers])
+        clients = [worker for worker in self._all_workers() if worker not in servers]
         await self._cancel_workers()
+        await self._end(clients)
+
+        await self.traffic.drain()
+        await self._end(servers)
+        self._workers.clear()
+
+    def _is_backing_server(self, pod: JsonObject) -> bool:
+        """Whether a Service leads to the pod, unless it belongs to an OpenStack service."""
+        if text_at(pod, "metadata", "labels", "app.kubernetes.io/managed-by") in _OPENSTACK_MANAGERS:
+            return False
+        return any(selects(service, pod) for service in self.api.list(SERVICES, pod["metadata"]["namespace"]))
+
+    async def _end(self, workers: list[Worker]) -> None:
         ended = await asyncio.gather(*(worker.end() for worker in workers), return_exceptions=True)
         for worker, outcome in zip(workers, ended, strict=True):
             worker.release()
             if isinstance(outcome, Exception):
                 _log.warning("pod not ended cleanly", pod=worker.uid, error=str(outcome))
-        self._workers.clear()
 
     async def _leave(self) -> None:
         await self._cancel_workers()

@@ -131,7 +131,7 @@ def next_step(
     delay = RETRY_SECONDS - (now - since).total_seconds() if since is not None else 0.0
     if delay <= 0:
         return Remove(JOB, live, "Foreground")
-    detail = f": {pod_failure}" if pod_failure else f"; see `kubectl logs -n {meta['namespace']} job/{name}`"
+    detail = f": {pod_failure}" if pod_failure else f"; see `moorage logs job/{name} -n {meta['namespace']}`"
     return Waiting(reasons.failed, f'Job "{name}" failed{detail}. It will be retried within a minute', after=delay)
 
 

@@ -18,6 +18,8 @@ Clean: TypeAlias = Callable[[str], str]
 
 SERVING: Final = ""
 """The key of pods that belong to no Job."""
+NODE_SHUTDOWN: Final = "NodeShutdown"
+"""The reason of a container that one-machine mode stopped on its way down."""
 _JOB: Final = "batch.kubernetes.io/job-name"
 _CRASH_LOOP: Final = "CrashLoopBackOff"
 _ORDINARY: Final = frozenset({"PodInitializing", _CRASH_LOOP})
@@ -119,7 +121,8 @@ def _unfinished_containers(pod: JsonObject) -> list[JsonObject]:
 
 def _last_exit(container: JsonObject) -> JsonObject:
     current, last = (container.get(name) or {} for name in ("state", "lastState"))
-    return current.get("terminated") or last.get("terminated") or {}
+    ended = current.get("terminated") or last.get("terminated") or {}
+    return {} if ended.get("reason") == NODE_SHUTDOWN else ended
 
 
 def _waiting(container: JsonObject) -> JsonObject:
@@ -163,8 +166,7 @@ def _crash(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
         return f"{subject} {how}: {line}"
 
     meta = pod["metadata"]
-    previous = " --previous" if container.get("restartCount") else ""
-    return f"{subject} {how}; see `kubectl logs -n {meta.get('namespace')} {meta['name']} -c {name}{previous}`"
+    return f"{subject} {how}; see `moorage logs pod/{meta['name']} -n {meta.get('namespace')} -c {name}`"
 
 
 def _not_started(pod: JsonObject, container: JsonObject, clean: Clean) -> str:

@@ -88,7 +88,7 @@ async def _find_pod(
 
     previous = next(filter(_is_stopping, pods), None)
     if previous is not None and not rolled_out(deployment):
-        return None, PodReport(waits_for=_waiting_message(previous, host))
+        return None, PodReport(waits_for=_waiting_message(previous, host, local=ctx.local))
     if not replaced(deployment):  # an old pod would report on the old settings
         return None, PodReport()
 
@@ -107,12 +107,13 @@ def _is_stopping(pod: JsonObject) -> bool:
     return is_terminating(pod) and text_at(pod, "status", "phase") not in ("Succeeded", "Failed")
 
 
-def _waiting_message(previous: JsonObject, host: str) -> str:
-    return (
-        f'waiting for pod "{previous["metadata"]["name"]}" to stop, because only one pod may work as {host}.'
-        " If its node"
-        f' "{text_at(previous, "spec", "nodeName")}" is lost, power that off and then force-delete the pod'
-    )
+def _waiting_message(previous: JsonObject, host: str, *, local: bool) -> str:
+    message = f'waiting for pod "{previous["metadata"]["name"]}" to stop, because only one pod may work as {host}'
+    if local:
+        return message
+
+    node = text_at(previous, "spec", "nodeName")
+    return f'{message}. If its node "{node}" is lost, power that off and then force-delete the pod'
 
 
 async def _diagnosis(ctx: ReconcileContext, pod: JsonObject, host: str) -> Diagnosis | None:

@@ -126,9 +126,17 @@ class ServiceProxy:
         for service in self.api.list(SERVICES):
             await self._listen(service)
 
-    async def drain(self) -> None:
-        """Stop accepting connections, and leave established ones open."""
-        for item in [*self._open.values(), *self._published.values()]:
+    async def drain(self, spared: Sequence[JsonObject] = ()) -> None:
+        """Stop accepting connections, except internal ones to the `spared` pods, and leave established ones open."""
+        kept = {
+            key_of(service)
+            for pod in spared
+            for service in self.api.list(SERVICES, pod["metadata"]["namespace"])
+            if selects(service, pod)
+        }
+        internal = [item for (key, _, _), item in self._open.items() if key not in kept]
+
+        for item in [*internal, *self._published.values()]:
             await item.forwarder.stop_listening()
 
     async def close(self) -> None:

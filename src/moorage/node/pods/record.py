@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
@@ -14,10 +15,12 @@ from moorage.node.pods.container import Exit, Run, adopt, is_supervised, read_ex
 from moorage.node.pods.probes import Prober
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.status import CREATING, ContainerStatus
+from moorage.runtime.pod_failures import NODE_SHUTDOWN
 
 _MESSAGE_LIMIT = 4096
 _KEPT_RUNS = 2
 _START_ERROR = 128
+_SHUTDOWN_MARKER = "node-shutdown"
 
 
 @dataclass(slots=True)
@@ -96,6 +99,11 @@ class ContainerRecord:
         self.not_before = now + options.restart_backoff.delay(self.failures - 1, 0.0) if self.failures else now
         self.failures += 1
 
+    def note_shutdown(self) -> None:
+        """Record that the run ended because the node stopped, so that its exit code is not taken for a crash."""
+        with suppress(OSError):  # a full disk must not fail the stop
+            (self.run_folder / _SHUTDOWN_MARKER).touch()
+
     def observed(self, *, restarting: bool) -> ContainerStatus:
         """Build the container's status. `restarting` means that it has exited and will restart."""
         base = {"restarts": max(self.attempt, 0), "image_id": self.image}
@@ -150,7 +158,7 @@ def _terminated(folder: Path, container: JsonObject) -> JsonObject:
         return {"terminated": {**lost, "message": f"the supervisor ended: {output}"} if output else lost}
     state: JsonObject = {
         "exitCode": _START_ERROR if ended.start_error else ended.code,
-        "reason": _reason(ended),
+        "reason": _reason(folder, ended),
         "startedAt": _seconds_of(ended.started_at),
         "finishedAt": _seconds_of(ended.finished_at),
     }
@@ -163,12 +171,14 @@ def _terminated(folder: Path, container: JsonObject) -> JsonObject:
     return {"terminated": state}
 
 
-def _reason(ended: Exit) -> str:
+def _reason(folder: Path, ended: Exit) -> str:
     if ended.start_error:
         return "StartError"
     if ended.out_of_memory:
         return "OOMKilled"
-    return "Completed" if ended.code == 0 else "Error"
+    if ended.code == 0:
+        return "Completed"
+    return NODE_SHUTDOWN if (folder / _SHUTDOWN_MARKER).exists() else "Error"
 
 
 def _message(folder: Path, container: JsonObject, ended: Exit) -> str:

@@ -119,7 +119,12 @@ class Worker:
             except Exception:
                 await stop_orphans(self.folder)  # works without an address or a writable disk
                 raise
+
+        running = [record for record in self.records.values() if record.running]
         await stop_pod(self, drained=True)
+        for record in running:
+            record.note_shutdown()
+
         await self._report()
 
     async def _sync(self) -> bool:
@@ -199,7 +204,8 @@ class Worker:
                 other = peer.pod["metadata"]
                 same_namespace = other["namespace"] == self.pod["metadata"]["namespace"]
                 if same_namespace and selector.matches(other.get("labels")) and peer.is_active:
-                    self._block_all("ContainerCreating", f'waiting for pod "{other["name"]}" to stop')
+                    # A message with ContainerCreating would be taken for a failed mount.
+                    self._block_all("PodInitializing", f'waiting for pod "{other["name"]}" to stop')
                     return False
         self.admitted = True
         return True

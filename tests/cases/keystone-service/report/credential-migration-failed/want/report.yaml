@@ -1,7 +1,7 @@
 conditions:
   SecretsReady: True SecretsAvailable
   FernetKeysReady: 'True FernetKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
-  CredentialKeysReady: 'False CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`.
+  CredentialKeysReady: 'False CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`.
     It will be retried within a minute'
   NetworkPolicyReady: True NetworkPolicyNotRequired
   DatabaseReady: True DatabaseSynced
@@ -11,7 +11,7 @@ conditions:
   TrustFlushReady: True TrustFlushReady
   IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend references this Keystone'
   ExtraConfigHealthy: True ExtraConfigHealthy
-  Ready: 'False NotAllReady: CredentialKeysReady: CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`.
+  Ready: 'False NotAllReady: CredentialKeysReady: CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`.
     It will be retried within a minute'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
@@ -20,5 +20,5 @@ status:
   upgradePhase: null
   skippedBackends: null
 events:
-- 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`. It will
+- 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`. It will
   be retried within a minute'
