@@ -50,6 +50,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/cinder-backups.md
       - guides/cinder-neighbours.md
       - guides/cinder-maintenance.md
+      - guides/cinder-upgrade.md
       - guides/cinder-troubleshooting.md
   - Pocket-ID:
       - guides/pocketid-client.md

@@ -1818,13 +1818,18 @@ spec:
                 description: URL of the Block Storage API.
               installedRelease:
                 type: string
-                description: The release of the last completed installation or upgrade.
+                description: The release to which the data was last migrated.
               targetRelease:
                 type: string
                 description: The release of an upgrade in progress.
               upgradePhase:
                 type: string
-                description: 'Phase of an upgrade: Expanding, RollingUpdate, then Migrating.'
+                description: 'Phase of an upgrade: Expanding, RollingUpdate, Migrating, then Restarting.'
+              upgradeRequires:
+                type: array
+                items:
+                  type: string
+                description: The volume and backup Deployments that must work for an upgrade to continue.
               backends:
                 type: integer
                 format: int32

@@ -108,6 +108,7 @@ async def test_an_upgrade_follows_cinders_rolling_procedure(tmp_path):
     async with deployed(tmp_path) as harness:
         await about_to_upgrade(harness)
         steps = [
+            "cinder-trial-image",
             "cinder-db-sync",
             "cinder-scheduler",
             "cinder-volume-rbd-a",
@@ -115,18 +116,18 @@ async def test_an_upgrade_follows_cinders_rolling_procedure(tmp_path):
             "cinder",
             "cinder-db-migrate",
         ]
-        phases = ["Expanding", *["RollingUpdate"] * 4, "Migrating"]
+        phases = [None, "Expanding", *["RollingUpdate"] * 4, "Migrating"]
         await harness.client.delete(JOB, harness.key("cinder-db-sync"), propagation="Background")
         for done, (step, phase) in enumerate(zip(steps, phases, strict=True), start=1):
             harness.held = {step}
             await harness.drive()
             assert [name for _, kind, name in harness.writes if kind in ("Job", "Deployment")] == steps[:done]
-            assert await release_status(harness) == ("2026.2", "2027.1", phase)
+            assert await release_status(harness) == ("2026.2", phase and "2027.1", phase)
         harness.held.clear()
         await harness.drive()
         assert await release_status(harness) == ("2027.1", None, None)
         restarted = {name for _, kind, name in harness.writes[len(steps) :] if kind == "Deployment"}
-        assert restarted == set(steps[1:5]), "every service must drop its pinned RPC versions"
+        assert restarted == set(steps[2:6]), "every service must drop its pinned RPC versions"
         assert {"UpgradeStarted", "UpgradeComplete"} <= set(harness.reasons())
 
 
@@ -156,7 +157,7 @@ async def test_a_refused_release_touches_neither_database_nor_pods(harness, spec
     assert await release_status(harness) == ("2026.2", None, None)
 
 
-async def test_an_upgrade_can_be_abandoned_only_until_the_schema_is_migrated(harness):
+async def test_an_upgrade_can_be_abandoned_but_not_redirected(harness):
     previous = {"openStackRelease": "2026.2", "image": {"tag": "29.0.0"}}
     harness.failing.add("cinder-db-sync")
     await harness.edit(CINDER, "cinder", **NEXT)
@@ -170,7 +171,7 @@ async def test_an_upgrade_can_be_abandoned_only_until_the_schema_is_migrated(har
     harness.held.add("cinder-scheduler")
     await harness.edit(CINDER, "cinder", **NEXT)
     await harness.drive()
-    await harness.edit(CINDER, "cinder", **previous)
+    await harness.edit(CINDER, "cinder", openStackRelease="2027.2", image={"tag": "31.0.0"})
     await harness.drive()
     assert (await harness.condition(CINDER, "cinder", "DatabaseReady"))[1] == "UpgradeTargetChanged"
 

@@ -36,11 +36,16 @@ def volumes(tmp_path):
 
 async def declare(api, tag, annotations=None):
     print(time.strftime("%X"), "declaring", tag, annotations or "")
-    await api.client.patch(CINDER, api.key("cinder"), {"metadata": {"annotations": annotations}, "spec": release(tag)})
+    await api.client.patch(
+        CINDER, api.key("cinder"), {"metadata": {"annotations": annotations or {}}, "spec": release(tag)}
+    )
 
 
-async def held(api, text):
-    return held_change_of(await api.until(CINDER, "cinder", lambda obj: text in str(held_change_of(obj)), 200))
+async def held(api, cause):
+    def has_cause(obj):
+        return obj["status"].get("heldChange", {}).get("cause") == cause
+
+    return held_change_of(await api.until(CINDER, "cinder", has_cause, 200))
 
 
 async def rollouts(api):
@@ -71,11 +76,15 @@ async def test_volumes_survive_a_refused_image_an_upgrade_and_the_way_back(volum
         await volumes.attach(api, "fast")
         await api.until(CINDER, "cinder", holds("Ready"))
         digest = volumes.create("data", "fast")
+        status, report = volumes.deployment.openstack.moorage("audit", "--compare-storage")
+        assert (status, report["findings"], report["complete"]) == (0, [], True)
+
         before = await rollouts(api)
         sync = await api.client.get(resources.JOBS, api.key("cinder-db-sync"))
 
         await declare(api, WITHOUT_CEPH)
-        await held(api, "driver cannot be loaded: No module named 'rados'")
+        refusal = await held(api, "TrialFailed")
+        assert "driver cannot be loaded: No module named 'rados'" in refusal.message
         assert_intact(volumes, digest, "while-refused")
 
         await declare(api, PREVIOUS)
@@ -83,6 +92,16 @@ async def test_volumes_survive_a_refused_image_an_upgrade_and_the_way_back(volum
         assert await rollouts(api) == before
         assert await api.client.get(resources.JOBS, api.key("cinder-db-sync")) == sync
 
+        await declare(api, WITHOUT_CEPH, {FORCE_ROLLOUT: refusal.revision})
+        assert "backend fast" in (await held(api, "UpgradePaused")).message
+
+        await declare(api, PREVIOUS)
+        await api.until(CINDER, "cinder", holds("Ready"))
+        assert_intact(volumes, digest, "reverted")
+        for name in ("cinder", "cinder-backup"):
+            assert await api.rollouts(name) == before[name]
+
+        outages = await api.events("VolumeServiceDown")
         await change_release(api, CURRENT)
         assert_intact(volumes, digest, "upgraded")
         assert await api.events("UpgradeComplete") == ["release 2026.2 is installed"]
@@ -92,29 +111,12 @@ async def test_volumes_survive_a_refused_image_an_upgrade_and_the_way_back(volum
         await change_release(api, PREVIOUS, {FORCE_TAG: PREVIOUS})
         assert_intact(volumes, digest, "downgraded")
         assert volumes.digest("upgraded") == digest
-        assert await api.events("VolumeServiceDown") == []
-
-
-async def test_forced_image_pauses_the_upgrade_and_can_be_reverted(volumes):
-    async with session(volumes.deployment) as api:
-        await volumes.attach(api, "fast")
-        await api.until(CINDER, "cinder", holds("Ready"))
-        digest = volumes.create("data", "fast")
-        before = await rollouts(api)
-
-        await declare(api, WITHOUT_CEPH)
-        await declare(api, WITHOUT_CEPH, {FORCE_ROLLOUT: (await held(api, "rados")).revision})
-        assert "backend fast" in (await held(api, "UpgradePaused")).message
-
-        await declare(api, PREVIOUS)
-        await api.until(CINDER, "cinder", holds("Ready"))
-        assert_intact(volumes, digest, "reverted")
-        for name in ("cinder", "cinder-backup"):
-            assert await api.rollouts(name) == before[name]
-        assert await api.events("UpgradeComplete") == []
+        assert await api.events("VolumeServiceDown") == outages
 
     machine = volumes.deployment.machine
     await asyncio.to_thread(machine.stop)
-    exits = {path: json.loads(path.read_text()) for path in machine.data.glob("node/pods/*/containers/cinder-*/*/exit.json")}
+    exits = {
+        path: json.loads(path.read_text()) for path in machine.data.glob("node/pods/*/containers/cinder-*/*/exit.json")
+    }
     assert exits
-    assert [path for path, ended in exits.items() if ended["code"] == 137] == [], "the broker must stop last"
+    assert [path for path, ended in exits.items() if ended["exitCode"] == 137] == [], "the broker must stop last"

@@ -114,6 +114,9 @@ def _service_up(state: BackupBackendState, projected: Condition) -> Condition:
     if not projected.is_true:
         return false(_SERVICE, "NotProjected", "the backup service does not run with this configuration")
     backup = find(state.conditions, "BackupReady")
+    health = state.target.health if state.target else None
+    if backup and backup.reason == "WaitingForBackup" and health and Verdict(health.verdict) is Verdict.WORKING:
+        return true(_SERVICE, "ServiceUp")  # a change of the Cinder waits for its turn
     if backup is None or not backup.is_true:
         return false(_SERVICE, "BackupServiceDown", state.explanation())
     return true(_SERVICE, "ServiceUp", backup.message)

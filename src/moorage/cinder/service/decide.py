@@ -151,7 +151,10 @@ def backup(state: CinderState) -> RuleResult:
     if isinstance(files, Stalled):
         return files
 
-    if waits_for := _rollout_waits_for(state, BACKUP):
+    if paused := _while_paused(state, BACKUP):
+        state = paused
+        cinder = paused.cinder
+    elif waits_for := _rollout_waits_for(state, BACKUP):
         return Waiting("WaitingForBackup", f"the change is rolled out to {waits_for} first", after=_POLL)
     if refusal := missing_host_mount(state, files):
         return refusal
@@ -181,7 +184,9 @@ def _backup_fault(state: CinderState) -> Waiting | None:
 
 
 def api(state: CinderState) -> RuleResult:
-    if waits_for := _rollout_waits_for(state, API):
+    if paused := _while_paused(state, API):
+        state = paused
+    elif waits_for := _rollout_waits_for(state, API):
         return Waiting("WaitingForDeployment", f"the change is rolled out to {waits_for} first", after=_POLL)
     cinder = state.cinder
     deployment = manifests.api(state.cinder, state.baseline)
@@ -307,12 +312,26 @@ def _rollout(state: CinderState, component: str, reason: str, expected: str | No
     return Waiting(reason, workloads.rollout_progress(live, replicas, cause), after=_POLL)
 
 
+def _while_paused(state: CinderState, component: str) -> CinderState | None:
+    """A pause holds back only the image, because another edit may remove access."""
+    running = baseline_of(_deployment(state, component))
+    if running is None or not gate.pause(state):
+        return None
+
+    is_behind_pause = not _outdated(state, VOLUME) and _outdated(state, component)
+    return state.with_image(running.image) if is_behind_pause else None
+
+
 def _rollout_waits_for(state: CinderState, component: str) -> str:
     """The scheduler tries each new baseline first, because the API would become ready even with a broken one."""
+    if state.upgrading:
+        return _outdated(state, component)
+
     live = _deployment(state, component)
     running = baseline_of(live)
-    if state.upgrading or (running and running.image.reference != state.baseline.image.reference):
-        return _outdated(state, component)
+    if running and running.image.reference != state.baseline.image.reference:
+        # A backup service without usable files is not replaced. Within one release, the API can go ahead of it.
+        return _outdated(state, component if isinstance(state.backup, BackupFiles) else BACKUP)
 
     changes = live is not None and annotation_of(live) != state.baseline.annotation
     return _outdated(state, VOLUME) if changes else ""
@@ -369,7 +388,11 @@ GROUPS: Final[Groups[CinderState, Plan]] = (
         Rule("DatabaseReady", decide_trials.database_tested, blocking=False),
         Rule("DatabaseReady", adoption.checked),
     ),
-    (Rule("DatabaseReady", trial.retried, blocking=False), Rule("DatabaseReady", schema), Rule("BootstrapReady", registered, blocking=False)),
+    (
+        Rule("DatabaseReady", trial.retried, blocking=False),
+        Rule("DatabaseReady", schema),
+        Rule("BootstrapReady", registered, blocking=False),
+    ),
     (
         Rule("SchedulerReady", scheduler, blocking=False),
         Rule("BackupReady", backup, blocking=False),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Literal, TypeAlias
 
@@ -22,6 +22,7 @@ from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.database import is_move
+from moorage.openstack.types import Image
 from moorage.runtime.children import ChildAction, Create, Prune, Refusal, Remove
 from moorage.runtime.pipeline import Satisfied
 
@@ -159,6 +160,13 @@ class CinderState:
     def is_moving(self) -> bool:
         """Whether another database server is declared than the one in use."""
         return is_move(self.trials.database)
+
+    def with_image(self, image: Image) -> CinderState:
+        """The state from which to build a workload with another image. Available to the rules after `config`."""
+        assert isinstance(self.rendered, SharedObjects)
+        spec = self.cinder.spec.model_copy(update={"image": image})
+        rendered = replace(self.rendered, baseline=self.baseline.model_copy(update={"image": image}))
+        return replace(self, cinder=self.cinder.model_copy(update={"spec": spec}), rendered=rendered)
 
     def child(self, kind: ResourceType, suffix: str = "") -> JsonObject | None:
         return self.live.get((kind.kind, f"{self.name}-{suffix}" if suffix else self.name))

@@ -401,7 +401,9 @@ class CinderStatus(Model):
     endpoint: str | None = field(None, doc="URL of the Block Storage API.")
     installed_release: str | None = field(None, doc="The release to which the data was last migrated.")
     target_release: str | None = field(None, doc="The release of an upgrade in progress.")
-    upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate, Migrating, then Restarting.")
+    upgrade_phase: str | None = field(
+        None, doc="Phase of an upgrade: Expanding, RollingUpdate, Migrating, then Restarting."
+    )
     upgrade_requires: tuple[str, ...] = field(
         (), doc="The volume and backup Deployments that must work for an upgrade to continue.", default_in_schema=False
     )

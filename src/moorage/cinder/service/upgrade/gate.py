@@ -11,18 +11,21 @@ from typing import Final, NamedTuple
 from moorage.cinder.service.backup_status import backup_check
 from moorage.cinder.service.state import CinderState
 from moorage.cinder.workload.availability import STARTING
+from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.names import BACKUP, volume_deployment
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
 from moorage.core.health import Result, health_of
 from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject
+from moorage.openstack.kinds import DEPLOYMENT
 from moorage.runtime.projection import rolled_out
 
 _MAX_LISTED: Final = 3
 
 
 class _Service(NamedTuple):
-    """`failure` is empty while the service is up or starting."""
+    """`failure` is empty while the service is up, is starting or has another image."""
 
     deployment: str
     is_up: bool
@@ -43,7 +46,9 @@ def awaited(state: CinderState) -> dict[str, str]:
     required = set(state.cinder.status.upgrade_requires)
     if not required or is_forced(state.cinder.metadata.annotations, _revision(state)):
         return {}
-    return {item.deployment: item.failure for item in _services(state) if item.deployment in required and not item.is_up}
+    return {
+        item.deployment: item.failure for item in _services(state) if item.deployment in required and not item.is_up
+    }
 
 
 def pause(state: CinderState) -> HeldChange | None:
@@ -63,6 +68,11 @@ def _revision(state: CinderState) -> str:
     return f"upgrade-{json_digest([state.cinder.spec.image.reference])[:8]}"
 
 
+def _has_image(state: CinderState, deployment: JsonObject | None) -> bool:
+    baseline = baseline_of(deployment)
+    return baseline is not None and baseline.image.reference == state.cinder.spec.image.reference
+
+
 def _services(state: CinderState) -> Iterator[_Service]:
     deployments = {item["metadata"]["name"]: item for item in state.volume_deployments}
     for backend in state.backends:
@@ -72,8 +82,10 @@ def _services(state: CinderState) -> Iterator[_Service]:
 
         is_up = backend.service["ready"] and rolled_out(deployments[name])  # the backend's status may lag
         fails = backend.service.get("reason") not in (None, STARTING) or health_of(backend.stored).is_failing
-        yield _Service(name, is_up, f"backend {backend}" if fails else "")
+        failure = f"backend {backend}" if fails and _has_image(state, deployments[name]) else ""
+        yield _Service(name, is_up, failure)
 
     if check := backup_check(state):
-        failure = f"the backup service ({check.message})" if check.fails else ""
+        fails = check.fails and _has_image(state, state.owned(DEPLOYMENT, BACKUP))
+        failure = f"the backup service ({check.message})" if fails else ""
         yield _Service(f"{state.name}-{BACKUP}", check.result is Result.PASSED, failure)

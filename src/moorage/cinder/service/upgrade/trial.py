@@ -82,7 +82,7 @@ def _failure(state: CinderState, candidate: Candidate) -> str | None:
 
 
 def _job(state: CinderState, candidate: Candidate) -> JsonObject:
-    template = pods.manage_template(state.cinder, state.baseline.model_copy(update={"image": candidate.image}), ())
+    template = pods.manage_template(state.cinder, state.with_image(candidate.image).baseline, ())
     command = pods.script("try_image.py", pods.CONFIG_FILE, *_drivers(state))
     template["spec"]["containers"][0] |= {"name": "trial", "command": command}
 

@@ -1,7 +1,6 @@
 errors: []
-warnings:
-- spec.openStackRelease
-asserts: in progress
+warnings: []
+asserts: ''
 object:
   apiVersion: cinder.openstack.c5c3.io/v1alpha1
   kind: Cinder

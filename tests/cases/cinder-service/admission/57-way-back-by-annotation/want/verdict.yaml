@@ -1,0 +1,3 @@
+refusedBy: ''
+errors: []
+warnings: []
