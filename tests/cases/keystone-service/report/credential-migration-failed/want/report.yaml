@@ -1,8 +1,8 @@
 conditions:
   SecretsReady: True SecretsAvailable
   FernetKeysReady: 'True FernetKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
-  CredentialKeysReady: 'False CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`.
-    It will be retried within a minute'
+  CredentialKeysReady: 'False CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n
+    openstack`. It will be retried within a minute'
   NetworkPolicyReady: True NetworkPolicyNotRequired
   DatabaseReady: True DatabaseSynced
   DeploymentReady: 'True DeploymentReady: 1 replicas run'
@@ -11,8 +11,8 @@ conditions:
   TrustFlushReady: True TrustFlushReady
   IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend references this Keystone'
   ExtraConfigHealthy: True ExtraConfigHealthy
-  Ready: 'False NotAllReady: CredentialKeysReady: CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`.
-    It will be retried within a minute'
+  Ready: 'False NotAllReady: CredentialKeysReady: CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate
+    -n openstack`. It will be retried within a minute'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
