@@ -54,7 +54,7 @@ def example(source):
     capabilities = {key: source.choice(values) for key, values in CAPABILITIES.items() if source.random() < 0.9}
     key = source.choice(KEYS)
     value = "thick" if key == "provisioning:type" else f"{source.choice(OPERATORS)} {source.choice(OPERANDS)}".strip()
-    return {"free_capacity_gb": 1} | capabilities, {key: value}, source.choice([1, 5, 10, 200])
+    return {"free_capacity_gb": 1, "total_capacity_gb": 50} | capabilities, {key: value}, source.choice([1, 5, 10, 200])
 
 
 def fits(capabilities, specs, size):
