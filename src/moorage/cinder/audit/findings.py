@@ -79,7 +79,8 @@ KINDS: Final[Mapping[str, Kind]] = {
     ),
     "image-unknown": Kind(
         "verify",
-        "Find its owner before you delete it. It may be newer than a restored database; `cinder manage` adds it again",
+        "Find its owner before you delete it. If it is newer than a restored database, add it again with"
+        " `openstack volume create --remote-source source-name=IMAGE --host POOL`",
     ),
     "volume-not-placed": Kind(
         "stale", "Run `moorage cinder explain-volume ID`. The volume holds no data, so delete it and create it again"
