@@ -49,6 +49,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/cinder-nfs.md
       - guides/cinder-backups.md
       - guides/cinder-neighbours.md
+      - guides/cinder-existing-database.md
       - guides/cinder-maintenance.md
       - guides/cinder-upgrade.md
       - guides/cinder-troubleshooting.md
@@ -115,6 +116,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/ldap.md
           - reference/providers.md
           - reference/cinder-operations.md
+          - reference/cinder-status.md
           - reference/pocketid.md
           - reference/audit.md
           - reference/state.md

@@ -306,6 +306,35 @@ spec:
                 required:
                 - verdict
                 - reason
+              findings:
+                type: array
+                items:
+                  type: object
+                  description: The findings of one kind.
+                  properties:
+                    id:
+                      type: string
+                      description: The kind, as `moorage cinder audit` names it.
+                    severity:
+                      type: string
+                      description: broken, verify or stale.
+                    count:
+                      type: integer
+                      format: int32
+                      description: Number of affected objects. At most 100 volumes in each state are counted.
+                    message:
+                      type: string
+                      description: The first ten objects, and what is wrong with each.
+                    fix:
+                      type: string
+                      description: The repair.
+                  required:
+                  - id
+                  - severity
+                  - count
+                  - message
+                  - fix
+                description: Faults in Cinder's database, most severe first. Absent while it was not checked.
               heldChange:
                 type: object
                 description: Present while a change is held back.

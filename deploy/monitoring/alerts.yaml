@@ -481,6 +481,16 @@ groups:
           description: >-
             Run moorage status -n {{ $labels.namespace }} to see what it waits for. If the service-remove Job failed, fix the
             cause and delete the Job to retry.
+      - alert: CinderNeedsRepair
+        expr: moorage_cinder_findings{level="broken"} > 0 unless on (instance) leader_election_master_status == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/reference/alerts.md#cinderneedsrepair
+          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has the finding {{ $labels.finding }}."
+          description: >-
+            Run moorage status {{ $labels.kind }} {{ $labels.name }} -n {{ $labels.namespace }} for the affected volumes,
+            types or hosts, and the repair.
       - alert: CinderDBSyncFailed
         expr: >-
           increase(cinder_operator_db_sync_total{result="failure"}[1h]) > 0

@@ -17,25 +17,30 @@ from moorage.openstack.profile import ServiceInstance
 _POLL = 0.25
 _KEPT_SECONDS = 600
 """How long a finished Job remains if this process was killed before it could delete it."""
-_SERVER_ONLY = ("args", "ports", "startupProbe", "readinessProbe", "livenessProbe", "lifecycle")
+_SERVER_ONLY = ("args", "ports", "startupProbe", "readinessProbe", "livenessProbe", "lifecycle", "restartPolicy")
 
 
 def manage_job(instance: ServiceInstance, deployment: JsonObject, args: Sequence[str]) -> JsonObject:
     profile = instance.profile
-    command = [profile.manage_command, f"--config-dir={profile.config_dir}", *args]
-    return derived_job(instance, deployment, profile.name, command)
+    api = next(item for item in deployment["spec"]["template"]["spec"]["containers"] if item["name"] == profile.name)
+    command = [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, args)]
+    return derived_job(instance, deployment, {**api, "command": command})
 
 
-def derived_job(instance: ServiceInstance, deployment: JsonObject, source: str, command: Sequence[str]) -> JsonObject:
-    """Build a Job that runs a command in place of the container named `source`.
+def derived_job(
+    instance: ServiceInstance, deployment: JsonObject, server: JsonObject, sidecars: Sequence[str] = ()
+) -> JsonObject:
+    """Build a Job that runs one of the Deployment's containers, with the named sidecars.
 
     Its pod lacks the component label, so the Service sends it no requests.
     """
     pod = dict(deployment["spec"]["template"]["spec"])
-    server = next(item for item in pod["containers"] if item["name"] == source)
     container = {name: value for name, value in server.items() if name not in _SERVER_ONLY}
-    container["command"] = [*map(literal, command)]
-    setup = [item for item in pod.get("initContainers") or () if item.get("restartPolicy") != "Always"]
+    setup = [
+        item
+        for item in pod.get("initContainers") or ()
+        if item.get("restartPolicy") != "Always" or item["name"] in sidecars
+    ]
     mounted = {mount["name"] for item in [container, *setup] for mount in item.get("volumeMounts") or ()}
     pod |= {
         "containers": [container],
@@ -47,7 +52,10 @@ def derived_job(instance: ServiceInstance, deployment: JsonObject, source: str, 
     pod.pop("topologySpreadConstraints", None)
     if "affinity" in pod:
         pod["affinity"] = {name: rule for name, rule in pod["affinity"].items() if name != "podAntiAffinity"}
-    template = {"metadata": {"labels": instance.labels}, "spec": pod}
+
+    # On one machine, an annotation chooses the host user that may read an export.
+    annotations = deployment["spec"]["template"]["metadata"].get("annotations") or {}
+    template = {"metadata": {"labels": instance.labels, "annotations": annotations}, "spec": pod}
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",

@@ -33,6 +33,7 @@ class State:
     volume_service: JsonObject | None = None
     health: Health = Health()  # noqa: RUF009  frozen
     held: HeldChange | None = None
+    findings: tuple[JsonObject, ...] = ()
 
     @property
     def succeeds(self) -> bool:
@@ -52,6 +53,7 @@ class State:
             "health": self.health.to_wire(),
             **({"heldChange": self.held.to_wire()} if self.held else {}),
             **({"volumeService": self.volume_service} if self.volume_service else {}),
+            **({"findings": list(self.findings)} if self.findings else {}),
         }
 
 
@@ -107,6 +109,7 @@ def state_of(obj: JsonObject) -> State:
         service,
         health_of(obj),
         held_change_of(obj),
+        tuple(status.get("findings") or ()),
     )
 
 
@@ -131,6 +134,10 @@ def explanation(state: State) -> tuple[str, str]:
     health = state.health
     if state.ready and health.has_cause:
         return health.reason, health.message
+
+    notable = [finding for finding in state.findings if finding["severity"] != "stale"]
+    if state.ready and notable:
+        return notable[0]["id"].title().replace("-", ""), notable[0]["message"]
 
     reason, message = _from_conditions(state)
     if health.is_failing and health.message not in message:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
 from prometheus_client import Counter, Gauge, Histogram
 
+from moorage.cinder.audit.findings import KINDS, Finding
 from moorage.core.meta import Key
 
 _CINDER: Final = ("cinder", "namespace")
@@ -43,6 +45,22 @@ HEARTBEAT_AGE: Final = Gauge(
 CAPACITY: Final = Gauge("moorage_cinder_backend_capacity_bytes", "Capacity of the pool or export.", _BACKEND)
 FREE: Final = Gauge("moorage_cinder_backend_free_bytes", "Unused capacity of the pool or export.", _BACKEND)
 VOLUMES: Final = Gauge("moorage_cinder_backend_volumes", "Volumes on the backend.", _BACKEND)
+FINDINGS: Final = Gauge(
+    "moorage_cinder_findings",
+    "Objects with a finding in the status of a Cinder or backend. Absent if there are none.",
+    ("kind", "namespace", "name", "finding", "level"),
+)
+_reported: dict[tuple[str, Key], set[str]] = {}
+
+
+def set_findings(kind: str, key: Key, findings: Sequence[Finding] | None) -> None:
+    ids = [finding.id for finding in findings or ()]
+    for id in _reported.pop((kind, key), set()).difference(ids):
+        FINDINGS.remove(kind, key.namespace, key.name, id, KINDS[id].severity)
+
+    for id in set(ids):
+        FINDINGS.labels(kind, key.namespace, key.name, id, KINDS[id].severity).set(ids.count(id))
+        _reported.setdefault((kind, key), set()).add(id)
 
 
 def set_gauge(gauge: Gauge, key: Key, value: float | None) -> None:
@@ -55,5 +73,6 @@ def set_gauge(gauge: Gauge, key: Key, value: float | None) -> None:
 
 
 def forget_backend(key: Key) -> None:
+    set_findings("CinderBackend", key, None)
     for gauge in (BACKEND_UP, BACKEND_DETACHING, HEARTBEAT_AGE, CAPACITY, FREE, VOLUMES):
         set_gauge(gauge, key, None)

@@ -29,3 +29,6 @@ def command(archive: Path, data: str) -> None:
     click.echo(f"restored {archive} to {folder}")
     click.echo(f"next: moorage up {data_flag(folder)}")
     print_note("a backup has no options of `moorage up`, so add those that you need, such as --publish")
+    print_note(
+        "Ceph pools and NFS exports are not restored; with a Cinder, run `moorage cinder audit --compare-storage`"
+    )

@@ -15,7 +15,7 @@ from moorage.cli.options import (
     all_namespaces_option,
     output_option,
 )
-from moorage.cli.output import age, print_json, print_wrapped_table
+from moorage.cli.output import age, print_json, print_warning, print_wrapped_table
 from moorage.cli.selection import resource_arguments
 from moorage.core.printable import printable
 from moorage.pipes import output_is_closed
@@ -128,13 +128,25 @@ def _print(found: list[State], output: Output, nothing: str = "") -> None:
     header = ("KIND", "NAMESPACE", "NAME", "READY", "HEALTH", "SINCE", "REASON", "MESSAGE")
     print_wrapped_table(header, [_row(state) for state in found], [_colour(state) for state in found])
 
+    for state in found:
+        _print_other_findings(state)
     for step in dict.fromkeys(step for state in found for step in _next_steps(state)):
         click.echo(printable(f"next: {step}"), err=True)
+
+
+def _print_other_findings(state: State) -> None:
+    _, shown = explanation(state)
+    for finding in state.findings:
+        if finding["message"] != shown:
+            print_warning(f"{state.kind} {state.namespace}/{state.name}: {finding['id']}: {finding['message']}")
 
 
 def _next_steps(state: State) -> Iterator[str]:
     if state.health.is_failing:
         yield state.health.next_command
+
+    for finding in state.findings:
+        yield f"{finding['id']}: {finding['fix']}"
 
     if state.held and state.held.revision:
         fields = ", ".join(state.held.fields) or "the change"

@@ -58,6 +58,7 @@ MoorageDelegationSlow:
 CinderBackendDown: {moorage_cinder_backend_up: 0x120}
 CinderBackendAlmostFull: {moorage_cinder_backend_free_bytes: 9x120, moorage_cinder_backend_capacity_bytes: 100x120}
 CinderBackendDetachStuck: {moorage_cinder_backend_detaching: 1x120}
+CinderNeedsRepair: {moorage_cinder_findings level=broken: 1x120}
 CinderDBSyncFailed: {cinder_operator_db_sync_total result=failure: _x5 1x120}
 CinderDBPurgeFailed: {cinder_operator_db_purge_failed: 1x120}
 CinderStepRefused: {cinder_operator_reconcile_errors_total: 0+1x120}

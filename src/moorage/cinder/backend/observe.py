@@ -28,6 +28,7 @@ from moorage.runtime.projection import rolled_out
 
 from .credentials import CREDENTIALS_READY, resolve_key
 from .edits import mounted_edits
+from .findings import backend_findings
 from .holds import running_backend
 from .manifests import labels, storage_of
 from .render import option_faults, render_files
@@ -59,6 +60,7 @@ async def observe(
     )
     if parent is not None:
         state = await _with_parent(health, ctx, state, parse_cinder(parent))
+        state = replace(state, findings=backend_findings(state, ctx.now()))
     _measure(state)
     return state
 
@@ -177,3 +179,4 @@ def _measure(state: BackendState) -> None:
     metrics.set_gauge(metrics.CAPACITY, key, diagnosis.total_bytes)
     metrics.set_gauge(metrics.FREE, key, diagnosis.free_bytes)
     metrics.set_gauge(metrics.VOLUMES, key, diagnosis.volumes)
+    metrics.set_findings(KIND.kind, key, state.findings)

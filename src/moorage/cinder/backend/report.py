@@ -14,6 +14,7 @@ from moorage.cinder.workload import names
 from moorage.cinder.workload.availability import service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.exports import one_machine_advice, one_machine_write_advice
+from moorage.cinder.workload.findings import summarize
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, Hold
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
@@ -67,7 +68,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     events = (*_events(state, phase, cause.message, service), *_hold_events(state, projected))
     return Report(
         conditions=(*parts, service, ready, *_reconciling(ready, service)),
-        status={"volumeService": status},
+        status={"volumeService": status, "findings": summarize(state.findings)},
         events=events,
         checks=_checks(state, phase, service, cause.message),
         held=hold.change if hold else None,
@@ -98,7 +99,10 @@ def _detaching(state: BackendState, outcome: Outcome) -> Report:
     status = {**_identity(state, phase), "ready": False, "reason": outcome.reason, "message": outcome.message}
     kept = [item for item in state.stored if item.type not in ("Ready", SERVICE_UP, RECONCILING)]
     return Report(
-        (*kept, false("Ready", "Detaching", outcome.message)), {"volumeService": status}, state.events, checks=()
+        (*kept, false("Ready", "Detaching", outcome.message)),
+        {"volumeService": status, "findings": None},
+        state.events,
+        checks=(),
     )
 
 

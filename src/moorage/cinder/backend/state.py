@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Literal, TypeAlias
 
+from moorage.cinder.audit.findings import Finding
 from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload.baseline import Baseline
@@ -92,6 +93,7 @@ class BackendState:
     storage_change: StorageChange | None = None
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)
     pods: PodReport = field(default_factory=PodReport)
+    findings: Sequence[Finding] | None = None
     done: frozenset[Step] = frozenset()
     events: tuple[Event, ...] = ()
     refusal: Refusal[Step] | None = None

@@ -27,18 +27,20 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
-    from . import monitor_broker, monitor_ceph, monitor_database, monitor_nfs
+    from . import monitor_broker, monitor_ceph, monitor_database, monitor_inventory, monitor_nfs
     from .faults import TIMEOUT, Facts, Fault, Full
 else:  # in a pod, the scripts are files in one directory
     import monitor_broker
     import monitor_ceph
     import monitor_database
+    import monitor_inventory
     import monitor_nfs
     from faults import TIMEOUT, Facts, Fault, Full
 
 INTERVAL = 10
 BROKER_INTERVAL = 20
 """Longer, because the broker logs every login."""
+INVENTORY_INTERVAL = 15
 RETRY_INTERVAL = 2
 HUNG_AFTER = 45
 """Seconds after which a check that has not returned counts as failed. A hard NFS mount blocks without a timeout."""
@@ -148,15 +150,36 @@ class Monitor:
         return isinstance(storage, Full) or not isinstance(storage, Fault)
 
 
-def serve(monitor: Monitor, host: str, port: int) -> None:
+def watch_inventory(read: Callable[[], Facts]) -> Callable[[], Facts]:
+    """Keep reading the inventory. Return a function that gives the latest one. A failure affects no probe."""
+    check = Check(read, Fault("DatabaseUnavailable", "the database does not respond"))
+    threading.Thread(target=check.repeat, args=(lambda: True, INVENTORY_INTERVAL), daemon=True).start()
+
+    def latest() -> Facts:
+        result = check.result
+        return {} if isinstance(result, Fault) else {"inventory": result}
+
+    return latest
+
+
+def serve(monitor: Monitor, host: str, port: int, inventory: Callable[[], Facts] = dict) -> None:
+    def respond(path: str) -> tuple[bool, Facts]:
+        found = {"host": host, "unmounted": monitor_nfs.other_mount_errors(), **monitor.status()}
+        if path == "/status":
+            found.update(inventory())
+        return monitor.passes(path), found
+
+    listen(port, respond)
+
+
+def listen(port: int, respond: Callable[[str], tuple[bool, Facts]]) -> None:
     class Handler(BaseHTTPRequestHandler):
         timeout = TIMEOUT
 
         def do_GET(self) -> None:
-            body = json.dumps(
-                {"host": host, "unmounted": monitor_nfs.other_mount_errors(), **monitor.status()}
-            ).encode()
-            self.send_response(200 if monitor.passes(self.path) else 503)
+            passes, facts = respond(self.path)
+            body = json.dumps(facts).encode()
+            self.send_response(200 if passes else 503)
             self.send_header("Content-Type", "application/json")
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
@@ -175,7 +198,7 @@ def serve(monitor: Monitor, host: str, port: int) -> None:
     Server((os.environ["POD_IP"], port), Handler).serve_forever()
 
 
-def _arguments() -> argparse.Namespace:
+def argument_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser()
     parser.add_argument("type", choices=("NFS", "RBD"))
     for name in ("host", "config", "cluster", "user", "pool", "share", "directory", "mount-error"):
@@ -185,14 +208,23 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--port", type=int)
     parser.add_argument("--restart-after", type=int)
     parser.add_argument("--broker", action="append", help="for the previous release's script, during an upgrade")
-    return parser.parse_args()
+    return parser
+
+
+def read_config(path: str) -> configparser.ConfigParser:
+    config = configparser.ConfigParser(interpolation=None, strict=False)
+    config.read(path)
+    return config
+
+
+def service_down_time(config: configparser.ConfigParser) -> int:
+    return config.getint("DEFAULT", "service_down_time", fallback=60)
 
 
 def main() -> None:
-    options = _arguments()
+    options = argument_parser().parse_args()
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))  # a check may be blocked in librados
-    config = configparser.ConfigParser(interpolation=None, strict=False)
-    config.read(options.config)
+    config = read_config(options.config)
     if options.type == "RBD":
         check_storage, silent = monitor_ceph.check_rbd, Fault("CephMonitorsUnreachable", "Ceph does not respond")
     else:
@@ -206,7 +238,7 @@ def main() -> None:
         storage,
         Check(registry, Fault("DatabaseUnavailable", "the database does not respond")),
         Check(partial(monitor_broker.check_broker, config), Fault("BrokerUnreachable", "the broker does not respond")),
-        config.getint("DEFAULT", "service_down_time", fallback=60),
+        service_down_time(config),
         options.restart_after,
     )
     logged: list[str] = []
@@ -221,7 +253,9 @@ def main() -> None:
 
     for check, interval in ((storage, INTERVAL), (monitor.registry, INTERVAL), (monitor.broker, BROKER_INTERVAL)):
         threading.Thread(target=check.repeat, args=(settled, interval), daemon=True).start()
-    serve(monitor, options.host, options.port)
+
+    read = partial(monitor_inventory.of_backend, options.host, service_down_time(config), monitor_inventory.utc_now())
+    serve(monitor, options.host, options.port, watch_inventory(read) if options.binary == "cinder-volume" else dict)
 
 
 if __name__ == "__main__":

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+from collections.abc import Iterator
 from datetime import timezone
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, unquote, urlsplit
@@ -13,8 +15,8 @@ else:
     from faults import TIMEOUT, Facts, Fault
 
 
-def check_registry(host: str, binary: str = "cinder-volume") -> Facts:
-    """Read the service's heartbeat and its number of volumes from Cinder's database."""
+@contextlib.contextmanager
+def open_cursor() -> Iterator[Any]:
     import pymysql
 
     url = urlsplit(os.environ["OS_DATABASE__CONNECTION"])
@@ -33,15 +35,22 @@ def check_registry(host: str, binary: str = "cinder-volume") -> Facts:
             ) as connection,
             connection.cursor() as cursor,
         ):
-            cursor.execute(
-                "SELECT report_count, updated_at FROM services WHERE host = %s AND `binary` = %s AND deleted = 0",
-                (host, binary),
-            )
-            reports, updated = cursor.fetchone() or (0, None)
-            volumes = _count_volumes(cursor, host) if binary == "cinder-volume" else None
+            yield cursor
     except pymysql.Error as error:
         message = f"the database at {url.hostname}:{url.port} cannot be read (error {error.args[0]})"
         raise Fault("DatabaseUnavailable", message) from None
+
+
+def check_registry(host: str, binary: str = "cinder-volume") -> Facts:
+    """Read the service's heartbeat and its number of volumes from Cinder's database."""
+    with open_cursor() as cursor:
+        cursor.execute(
+            "SELECT report_count, updated_at FROM services WHERE host = %s AND `binary` = %s AND deleted = 0",
+            (host, binary),
+        )
+        reports, updated = cursor.fetchone() or (0, None)
+        volumes = _count_volumes(cursor, host) if binary == "cinder-volume" else None
+
     heartbeat = updated.replace(tzinfo=timezone.utc).timestamp() if updated else None  # noqa: UP017 - Python 3.10
     return {"reports": reports, "heartbeat": heartbeat, "volumes": volumes}
 

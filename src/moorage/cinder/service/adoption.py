@@ -40,8 +40,10 @@ def checked(state: CinderState) -> RuleResult:
     if state.is_moving:  # the Job is that of `move_step`
         return NOT_APPLICABLE
 
+    # Stranded volumes must not delay a running Cinder's move to another server. Its status names them.
     check = database_check(state)
-    step = check.next_step(_job(state.cinder), state.now) if check.required else check.leftovers()
+    job = _job(state.cinder, lists_hosts=not check.deployed)
+    step = check.next_step(job, state.now) if check.required else check.leftovers()
     if isinstance(step, tuple):
         return Plan("Database", step) if step else NOT_APPLICABLE
     return step
@@ -57,7 +59,10 @@ def move_step(state: CinderState) -> Plan | Waiting | Stalled | None:
     return Plan("Database", step) if isinstance(step, tuple) else step
 
 
-def _job(cinder: Cinder) -> JsonObject:
+def _job(cinder: Cinder, *, lists_hosts: bool = False) -> JsonObject:
     consent = cinder.metadata.annotations.get(CONSENT, "")
     settings = {"consent": consent, "table": "volume_types", "migrations": "cinder.db.migrations"}
+    if lists_hosts:
+        settings["volumeHost"] = cinder.metadata.name
+
     return check_job(cinder.instance, with_defaults(cinder.spec.scheduler.deployment), settings)

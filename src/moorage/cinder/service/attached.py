@@ -49,6 +49,11 @@ class AttachedBackend:
     def projected(self) -> bool:
         return not self.deleting and self.service["phase"] == "Projected"
 
+    @cached_property
+    def findings(self) -> dict[str, str]:
+        """The message of each kind of finding in its status."""
+        return {item["id"]: item["message"] for item in (self.stored.get("status") or {}).get("findings") or ()}
+
     @property
     def storage(self) -> str:
         """Describe the export or pool, so that two backends on the same one have the same text."""

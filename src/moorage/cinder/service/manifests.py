@@ -8,6 +8,7 @@ from typing import Final
 from moorage.cinder.types.service import PROFILE, Cinder, PasswordRef
 from moorage.cinder.workload import pods
 from moorage.cinder.workload.baseline import Baseline
+from moorage.cinder.workload.monitor import scheduler_monitor
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.core.meta import JsonObject
 from moorage.openstack import jobs, workloads
@@ -49,6 +50,11 @@ def scheduler(cinder: Cinder, baseline: Baseline) -> JsonObject:
     if cinder.spec.delegation:
         delegation.add_check(template)  # the scheduler is replaced first, so an unfit image reaches no other service
 
+    monitor = scheduler_monitor(instance, baseline)
+    if (resources := cinder.spec.volume.sidecar_resources) is not None:
+        monitor["resources"] = resources.to_wire()
+    template["spec"]["initContainers"].append(monitor)
+
     return pods.deployment(instance, baseline, template, SCHEDULER, settings.replicas or 1, settings.strategy)
 
 
@@ -72,6 +78,7 @@ def migration_inputs(cinder: Cinder) -> list[object]:
 def db_purge(cinder: Cinder, baseline: Baseline) -> JsonObject:
     purge = cinder.spec.db_purge
     template = pods.manage_template(cinder, baseline, ["db", "purge", str(purge.retention_days)])
+    pods.add_check(template, "keep-services", pods.script("keep_services.py"))
     manifest = jobs.cron_job(cinder.instance, DB_PURGE, purge.schedule, template, suspend=purge.suspend)
     manifest["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"] = 3600
     manifest["spec"]["jobTemplate"]["metadata"] = {"labels": cinder.instance.labels}

@@ -55,6 +55,7 @@ from .backup import BackupFiles, backup_files, backup_secret
 from .backup_change import access_to, running_target
 from .backup_target import BackupTarget, backup_target
 from .credentials import Secrets, secret_names
+from .findings import CinderFindings, cinder_findings
 from .render import render_shared
 from .state import ApiHealth, CinderState
 from .storage_access import MountedFiles, storage_access
@@ -83,6 +84,8 @@ async def observe(
     if obj is None:
         health.pop(key, None)
         monitors.forget(key)
+        monitors.forget(_scheduler_key(key))
+        metrics.set_findings(KIND.kind, key, None)
         metrics.set_gauge(metrics.DB_PURGE_FAILED, key, None)
         return None
 
@@ -170,7 +173,8 @@ async def observe(
         state = replace(state, backup_pod=await monitors.report(ctx, key, cinder, deployment, key.name, labels))
         state = _with_backup_change(ctx, state, deployment, secrets)
 
-    state = replace(state, probed=await probe_api(ctx, state))
+    state = replace(state, probed=await probe_api(ctx, state), audit=await _audit(monitors, ctx, state))
+    metrics.set_findings(KIND.kind, key, state.audit.findings)
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
 
 
@@ -185,6 +189,21 @@ def _candidate(
         sync=own_jobs.get(f"{meta.name}-{manifests.DB_SYNC}"),
         trial=own_jobs.get(f"{meta.name}-{TRIAL}"),
     )
+
+async def _audit(monitors: HealthCache, ctx: ReconcileContext, state: CinderState) -> CinderFindings:
+    cinder = state.cinder
+    scheduler = state.owned(DEPLOYMENT, SCHEDULER)
+    if scheduler is None or not rolled_out(scheduler):
+        return CinderFindings()
+
+    labels = cinder.instance.selector(SCHEDULER)
+    report = await monitors.report(ctx, _scheduler_key(cinder.key), cinder, scheduler, state.name, labels)
+    return cinder_findings(cinder, state.backends, report.diagnosis.inventory if report.diagnosis else None, state.now)
+
+
+def _scheduler_key(cinder: Key) -> Key:
+    """The Cinder's own key has the report of its backup service."""
+    return cinder._replace(name=f"{cinder.name}/{SCHEDULER}")
 
 
 def _with_backup_change(

@@ -10,6 +10,7 @@ from typing import Final
 from moorage.cinder.combinations import backup_export_warnings, migration_warnings
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
 from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.findings import summarize
 from moorage.cinder.workload.names import BACKUP
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS
 from moorage.core.conditions import Condition, false, find, true
@@ -144,6 +145,7 @@ def _status(state: CinderState, database: Condition | None) -> JsonObject:
     services = sorted((backend.service for backend in state.backends), key=lambda service: service["ready"])
     return {
         "endpoint": state.cinder.public_endpoint if state.owned(DEPLOYMENT) else None,
+        "findings": summarize(state.audit.findings),
         "backends": sum(not backend.deleting for backend in state.backends),
         "volumeServices": sorted(services[:MAX_VOLUME_SERVICES], key=lambda service: service["backend"]) or None,
         "backupTarget": _backup_target(state),

@@ -30,6 +30,7 @@ from .attached import AttachedBackend
 from .backup import BackupFiles
 from .backup_target import BackupTarget
 from .connections import Trials
+from .findings import CinderFindings
 from .render import SharedObjects, Unrendered
 from .storage_access import MountedFiles, StorageAccess
 from .upgrade.candidate import Candidate, running_images
@@ -121,6 +122,7 @@ class CinderState:
     database_findings: str = ""
     health: ApiHealth | None = None
     probed: tuple[Check, ...] = ()
+    audit: CinderFindings = field(default_factory=CinderFindings)
     done: frozenset[Step] = frozenset()
     refusal: Refusal[Step] | None = None
     namespace_terminating: bool = False

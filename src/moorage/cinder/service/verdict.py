@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
+from moorage.cinder.audit.placement import LACKS_ROOM, Fit
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rolling_out
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.core.health import Check, Result, health_of
+from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.pods import API
 
+from .attached import AttachedBackend
 from .state import CinderState
 
 API_REQUEST: Final = "APIRequest"
@@ -19,6 +22,7 @@ LOGIN_REFUSED: Final = "ServiceUserRefused"
 ROLE_MISSING: Final = "ServiceRoleMissing"
 VALIDATION_FAILED: Final = "TokenValidationFailed"
 VALIDATION_UNAVAILABLE: Final = "TokenValidationUnavailable"
+_DRAINED: Final = (Fit.DISABLED, Fit.FROZEN)
 _SHARED_FAULTS: Final = ("DatabaseUnavailable", "BrokerUnreachable", "BrokerLoginRefused")
 """What the monitors of the volume services report about the Cinder's own servers."""
 
@@ -74,7 +78,8 @@ def _volume_services(state: CinderState) -> Check:
             name, Result.UNTESTABLE, "NoBackends", "volumes cannot be created until a CinderBackend is attached"
         )
     if any(backend.service["ready"] for backend in attached):
-        return Check(name, Result.PASSED, "VolumeServiceUp", "a volume service reaches the database and the broker")
+        message = "a volume service reaches the database and the broker"
+        return _placement_failure(state, name, attached) or Check(name, Result.PASSED, "VolumeServiceUp", message)
 
     for backend in attached:
         if backend.service.get("reason") in _SHARED_FAULTS:
@@ -85,3 +90,31 @@ def _volume_services(state: CinderState) -> Check:
         return Check(name, Result.FAILED, "VolumeServiceDown", f"no backend works: {attached[0]}", next_command=command)
 
     return Check(name, Result.UNTESTABLE, STARTING, "no volume service is up yet")
+
+
+def _placement_failure(state: CinderState, name: str, attached: list[AttachedBackend]) -> Check | None:
+    """Explain why no backend takes a new volume. A drain is deliberate, so it is neither Working nor an outage."""
+    command = f"moorage status -n {state.cinder.metadata.namespace}"
+    selected = [backend for backend in attached if backend.service["host"] not in state.audit.without_type]
+    if not selected:
+        message = "no volume can be created, because no volume type selects an attached backend"
+        return Check(name, Result.FAILED, "NoUsableVolumeType", message, next_command=command)
+
+    if not all(map(_obstacle, selected)):
+        return None
+
+    message = f"no volume can be created: {join_limited([*map(_obstacle, selected)], 3, '; ')}"
+    enabled = [backend for backend in selected if backend.findings.keys().isdisjoint(_DRAINED)]
+    unready = [backend for backend in enabled if not backend.service["ready"]]
+    if not enabled:
+        return Check(name, Result.UNTESTABLE, "AllBackendsDisabled", message, next_command=command)
+    if not all(health_of(backend.stored).is_failing for backend in unready):
+        return Check(name, Result.UNTESTABLE, STARTING, message, next_command=command)
+
+    return Check(name, Result.FAILED, "VolumeServiceDown" if unready else "NoCapacity", message, next_command=command)
+
+
+def _obstacle(backend: AttachedBackend) -> str:
+    if not backend.service["ready"]:
+        return str(backend)
+    return next((backend.findings[id] for id in (*_DRAINED, *LACKS_ROOM) if id in backend.findings), "")

@@ -10,6 +10,7 @@ from moorage.schema.rule import Column, Rule
 from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
 
 from .ceph import CephPool
+from .findings import FindingStatus, findings_field
 from .service import GROUP, VERSION, VolumeServiceStatus
 
 DEFAULT_MOUNT_OPTIONS: Final = "nfsvers=4.1,soft,timeo=30,retrans=2"
@@ -113,6 +114,7 @@ class CinderBackendStatus(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    findings: tuple[FindingStatus, ...] | None = findings_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     volume_service: VolumeServiceStatus | None = field(None, doc="The backend's cinder-volume service.")

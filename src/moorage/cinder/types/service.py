@@ -31,6 +31,7 @@ from moorage.schema.rule import Column, Rule
 from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
 
 from .ceph import CephPool
+from .findings import FindingStatus, findings_field
 
 GROUP: Final = "cinder.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"
@@ -192,7 +193,7 @@ class Volume(Model):
     sidecar_resources: Resources | None = field(
         None,
         doc=(
-            "Of the monitor and mount sidecars, also in the backup pod."
+            "Of the monitor and mount sidecars, also in the backup and scheduler pods."
             " Default: requests 10m and 64Mi, limits 250m and 256Mi."
         ),
     )
@@ -396,6 +397,7 @@ class CinderStatus(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    findings: tuple[FindingStatus, ...] | None = findings_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Block Storage API.")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from moorage.cinder.audit.snapshot import Service, Usage, Volume, VolumeType
 from moorage.schema.model import Model
 
 DIAGNOSES: Final = (
@@ -14,6 +15,15 @@ DIAGNOSES: Final = (
     "ImageMissingDriverDependencies",
 )  # fmt: skip
 """The reasons that the monitor reports."""
+
+
+class Inventory(Model):
+    """The database's rows of one backend or, from the scheduler's monitor, of the whole Cinder."""
+
+    services: list[Service]
+    usage: dict[str, Usage]
+    unsettled: list[Volume]
+    types: tuple[VolumeType, ...] = ()
 
 
 class Diagnosis(Model):
@@ -35,6 +45,7 @@ class Diagnosis(Model):
     free_bytes: int | None = None
     filesystem: str | None = None
     unmounted: str = ""
+    inventory: Inventory | None = None
 
 
 @dataclass(frozen=True, slots=True)

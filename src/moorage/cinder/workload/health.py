@@ -1,4 +1,4 @@
-"""Fetch the diagnosis from the monitor in a volume or backup pod."""
+"""Fetch the diagnosis from the monitor in a volume, backup or scheduler pod."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from .failures import list_pods, pod_failures
 from .pods import MONITOR_PORT
 
 _TIMEOUT: Final = 2.0
-_MAX_RESPONSE: Final = 8192
+_MAX_RESPONSE: Final = 2**20
 _REUSE: Final = timedelta(seconds=3)
 _REUSE_UNREACHABLE: Final = timedelta(minutes=2)
 """An operator that cannot reach ready pods would otherwise spend its workers on timeouts."""

@@ -1,4 +1,4 @@
-"""Build the monitor sidecar of a volume or backup pod, and the probes that it answers."""
+"""Build the monitor sidecar of a volume, backup or scheduler pod, and the probes that it answers."""
 
 from __future__ import annotations
 
@@ -86,13 +86,31 @@ def monitor_container(
     options |= {"binary": binary, "field": field}
     arguments = [f"--{name}={value}" for name, value in options.items() if value is not None]
     command = pods.script("monitor.py", type_, *arguments, *(f"--broker={item}" for item in baseline.brokers))
-    shared = [volume for volume in pods.volumes(baseline) if volume.name not in ("scripts", "state")]
-    mounts = [volume.mount for volume in (*shared, *database_tls_volumes(instance), *volumes)]
     transport = [item for item in pods.credentials_env(instance) if item["name"] == "OS_DEFAULT__TRANSPORT_URL"]
     return {
-        **sidecar("monitor", instance.image.reference, command, mounts),
-        "env": [pods.POD_IP, connection_env(instance), *transport],
-        "ports": [{"name": "monitor", "containerPort": pods.MONITOR_PORT, "protocol": "TCP"}],
+        **_monitor(instance, baseline, command, volumes, transport),
         # Holds back the service until the storage works, however long that takes.
         "startupProbe": _probe("/storage", periodSeconds=2, failureThreshold=2**31 - 1),
+    }
+
+
+def scheduler_monitor(instance: ServiceInstance, baseline: Baseline) -> JsonObject:
+    """Build the sidecar that reads the whole database. It has no probes, so the scheduler never waits for it."""
+    command = pods.script("monitor_cinder.py", instance.name, str(pods.MONITOR_PORT), pods.CONFIG_FILE)
+    return _monitor(instance, baseline, command)
+
+
+def _monitor(
+    instance: ServiceInstance,
+    baseline: Baseline,
+    command: Sequence[str],
+    volumes: Sequence[Volume] = (),
+    env: Sequence[JsonObject] = (),
+) -> JsonObject:
+    shared = [volume for volume in pods.volumes(baseline) if volume.name not in ("scripts", "state")]
+    mounts = [volume.mount for volume in (*shared, *database_tls_volumes(instance), *volumes)]
+    return {
+        **sidecar("monitor", instance.image.reference, command, mounts),
+        "env": [pods.POD_IP, connection_env(instance), *env],
+        "ports": [{"name": "monitor", "containerPort": pods.MONITOR_PORT, "protocol": "TCP"}],
     }

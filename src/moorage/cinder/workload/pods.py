@@ -113,9 +113,9 @@ def service_template(
 def add_check(template: JsonObject, name: str, command: list[str]) -> None:
     """Run a check with the service's settings before it starts. The last line of a failed one appears in the status."""
     service = template["spec"]["containers"][0]
-    shared = ("image", "env", "resources", "securityContext", "terminationMessagePolicy")
+    shared = ("image", "imagePullPolicy", "env", "resources", "securityContext", "terminationMessagePolicy")
     check = {"name": name, "command": command, "volumeMounts": list(service["volumeMounts"])}
-    template["spec"]["initContainers"].append({**{field: service[field] for field in shared}, **check})
+    template["spec"]["initContainers"].append({**{field: service[field] for field in shared if field in service}, **check})
 
 
 def mount_sudo(template: JsonObject) -> None:

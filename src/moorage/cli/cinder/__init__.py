@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorage.cli.cinder import audit, explain_volume, manage
+from moorage.cli.cinder import audit, explain_volume, manage, move_volumes
 
 
 @click.group("cinder", no_args_is_help=True)
@@ -18,3 +18,4 @@ def command() -> None:
 command.add_command(audit.command)
 command.add_command(explain_volume.command)
 command.add_command(manage.command)
+command.add_command(move_volumes.command)

@@ -22,6 +22,8 @@ import sqlalchemy
 
 NEEDS_CONSENT = 3
 MAX_URL = 200
+MAX_HOSTS = 20
+MAX_HOST = 120
 NULL_KEY = base64.urlsafe_b64encode(bytes(32))
 """Keystone encrypts with this key if it has no repository, and can always decrypt with it."""
 
@@ -43,6 +45,8 @@ def changes(connection: Any, settings: Settings) -> Iterator[str]:
     ):
         return
     yield from schema_changes(connection, settings["migrations"])
+    if host := settings.get("volumeHost"):
+        yield from stranded_volumes(connection, host)
     if identity := settings.get("identity"):
         yield from endpoint_changes(connection, identity)
         yield from administrator_changes(connection, identity)
@@ -62,6 +66,18 @@ def schema_changes(connection: Any, package: str) -> Iterator[str]:
         yield "the schema is from a later release than the image, which may damage it (spec.image)"
     elif any(scripts.iterate_revisions("heads", current or None, implicit_base=True)):
         yield "the schema would be migrated irreversibly, which can break the release that uses it now (spec.image)"
+
+
+def stranded_volumes(connection: Any, own: str) -> Iterator[str]:
+    """The text has no counts, so that consent outlasts new volumes."""
+    pools = rows(connection, "SELECT DISTINCT host FROM volumes WHERE deleted = 0 AND host <> ''")
+    hosts = sorted({row.host.partition("#")[0][:MAX_HOST] for row in pools if not row.host.startswith(f"{own}@")})
+    if hosts:
+        listed = ", ".join(hosts[:MAX_HOSTS]) + (" and others" if len(hosts) > MAX_HOSTS else "")
+        yield (
+            f"no backend would serve the volumes of {listed}; after you consent, attach their storage and run"
+            " `moorage cinder move-volumes`"
+        )
 
 
 def endpoint_changes(connection: Any, identity: Settings) -> Iterator[str]:

@@ -1,0 +1,46 @@
+"""Condense findings for a status, whose size must not depend on the number of volumes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import groupby
+from typing import Final
+
+from moorage.cinder.audit.checks import by_severity
+from moorage.cinder.audit.findings import KINDS, Finding
+from moorage.cinder.types.service import Cinder
+from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
+
+_MAX_LISTED: Final = 10
+_MAX_LENGTH: Final = 500
+
+
+def uses_filter(cinder: Cinder, name: str) -> bool:
+    """Whether the scheduler has this one of its default filters."""
+    return name in (cinder.spec.extra_config or {}).get("DEFAULT", {}).get("scheduler_default_filters", name)
+
+
+def summarize(findings: Sequence[Finding] | None) -> list[JsonObject] | None:
+    """Build `status.findings`, with one entry per ID. None means that nothing was checked."""
+    if findings is None:
+        return None
+
+    return [_entry(id, [*group]) for id, group in groupby(by_severity(findings), key=lambda finding: finding.id)]
+
+
+def _describe(findings: Sequence[Finding]) -> str:
+    texts = [printable(f"{finding.object}: {finding.message}"[:_MAX_LENGTH]) for finding in findings]
+    return join_limited(texts, _MAX_LISTED, "; ", before_rest="; ")
+
+
+def _entry(id: str, findings: Sequence[Finding]) -> JsonObject:
+    kind = KINDS[id]
+    return {
+        "id": id,
+        "severity": kind.severity,
+        "count": len(findings),
+        "message": _describe(findings),
+        "fix": kind.fix,
+    }
