@@ -5,9 +5,11 @@ from ipaddress import ip_network
 import pytest
 from tests.cinder.harness import BACKEND, BACKUP_BACKEND, CINDER, deployed, with_storage
 
+from moorage.app.status import state_of
 from moorage.cinder.service import api_probe
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
+from moorage.cli import status
 from moorage.core.health import health_of
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 
@@ -110,6 +112,27 @@ async def test_cinder_fails_with_its_last_backend(harness, monkeypatch, reason, 
 
     await harness.client.delete(BACKEND, harness.key("nfs-a"))
     assert await verdict(harness) == ("Failing", of_cinder)
+
+
+async def test_backup_service_is_up_while_a_change_waits_for_the_scheduler(harness):
+    harness.held.add("cinder-scheduler")
+    await harness.edit(CINDER, "cinder", extraConfig={"DEFAULT": {"quota_volumes": "20"}})
+    await harness.drive()
+
+    assert (await harness.condition(CINDER, "cinder", "BackupReady"))[1] == "WaitingForBackup"
+    assert (await harness.condition(BACKUP_BACKEND, "vault", "ServiceUp"))[0] == "True"
+
+
+async def test_failed_database_check_is_reported_during_its_retry(harness):
+    await lose_pods(harness, VOLUME, COMPLETE)
+    failure = {"terminated": {"exitCode": 1, "message": "Access denied"}}
+    retry = {"name": "database", "ready": True, "restartCount": 2, "state": {"running": {}}, "lastState": failure}
+    await harness.add_pod("pod", await harness.get(DEPLOYMENT, VOLUME), {"initContainerStatuses": [retry]})
+
+    assert await verdict(harness, BACKEND, "rbd-a") == ("Failing", "PodFailing")
+    row = status._row(state_of(await harness.get(BACKEND, "rbd-a")))
+    assert row[3] == "no"
+    assert "Access denied" in row[-1]
 
 
 async def test_backup_backend_has_its_own_verdict(harness, monkeypatch):

@@ -115,6 +115,13 @@ def test_lint_describes_an_unusable_key_without_printing_it(moorage, content, wo
     assert encoded(KEY)[:12] not in done.stdout + done.stderr
 
 
+def test_plan_names_the_commands_that_preview_a_backend(moorage):
+    done = moorage("plan", "-", given=yaml.safe_dump(RBD))
+
+    assert done.returncode == 2
+    assert "not CinderBackend. Use `moorage diff`" in done.stderr
+
+
 def test_explain_shows_the_rules_of_a_field(moorage):
     assert "leave out the client. prefix" in moorage("explain", "CinderBackend.spec.rbd.user").stdout
     assert "must be 1" in moorage("explain", "Cinder.spec.volume.deployment.replicas").stdout

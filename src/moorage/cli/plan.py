@@ -63,7 +63,7 @@ def command(
     from moorage.app.export.current.read import read_deployment
     from moorage.app.operator import allowed_networks
     from moorage.app.plan.file_settings import with_installed_files
-    from moorage.app.plan.resources import load
+    from moorage.app.plan.resources import load, refuse_other_systems
     from moorage.app.plan.simulation import simulate
     from moorage.app.plan.stand_ins import with_stand_ins
     from moorage.app.state.cloud import Cloud
@@ -75,6 +75,9 @@ def command(
     check_state_options("out", "prune")
     logs.configure_for_command()
     manifests = read_manifests(all_paths(filenames, paths))
+    if not prune:
+        refuse_other_systems(manifests)
+
     allowed = allowed_networks(federation_metadata_allow_cidrs)
     deployment = read_deployment(current)
 

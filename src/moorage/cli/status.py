@@ -156,7 +156,10 @@ def _next_steps(state: State) -> Iterator[str]:
 
 def _row(state: State) -> tuple[str, ...]:
     reason, message = explanation(state)
-    ready = "yes" if state.ready else "no"
+
+    # The Ready condition of a CinderBackend covers only its configuration, unlike that of other kinds with pods.
+    has_failed_service = state.volume_service is not None and state.health.is_failing
+    ready = "yes" if state.ready and not has_failed_service else "no"
     return state.kind, state.namespace, state.name, ready, state.health.verdict.value, age(state.since), reason, message
 
 

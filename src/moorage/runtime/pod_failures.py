@@ -116,7 +116,14 @@ def _unfinished_containers(pod: JsonObject) -> list[JsonObject]:
     """Skip ready containers, which include completed init containers: their earlier failures no longer matter."""
     status = _status(pod)
     states = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
-    return [item for item in states if not item.get("ready")]
+    return [item for item in states if not item.get("ready") or _is_initializing(pod, item)]
+
+
+def _is_initializing(pod: JsonObject, container: JsonObject) -> bool:
+    """An init container can be reported as ready during each retry, which would hide its failure meanwhile."""
+    is_init = container in (_status(pod).get("initContainerStatuses") or ())
+    is_sidecar = _declared(pod, container).get("restartPolicy") == "Always"
+    return is_init and not is_sidecar and "running" in (container.get("state") or {})
 
 
 def _last_exit(container: JsonObject) -> JsonObject:

@@ -11,6 +11,7 @@ from typing import Final
 from moorage.apiserver.patch import merge_patch
 from moorage.app.cluster import FIELD_MANAGER, desired_state
 from moorage.app.lint import lint_manifests
+from moorage.app.systems import KINDS
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.core.secret_data import as_stored
@@ -62,6 +63,15 @@ class Resources:
 
     def has_files(self, backend: JsonObject) -> bool:
         return self.uses_files or backend["spec"]["type"] != "LDAP"
+
+
+def refuse_other_systems(manifests: Sequence[Manifest]) -> None:
+    """Refuse manifests that have Moorage's resources, but none that a plan covers."""
+    kinds = {item.kind for item in manifests} & {kind.kind for kind in KINDS}
+    if kinds and kinds.isdisjoint((EXTERNAL.kind, BACKEND.kind)):
+        problem = f"a plan covers the identity backends of an existing Keystone, not {', '.join(sorted(kinds))}"
+        fix = "Use `moorage diff` to preview an apply, or `moorage export` for an existing Cinder's files"
+        raise InputError("manifests", problem, fix)
 
 
 async def load(

@@ -115,7 +115,9 @@ def add_check(template: JsonObject, name: str, command: list[str]) -> None:
     service = template["spec"]["containers"][0]
     shared = ("image", "imagePullPolicy", "env", "resources", "securityContext", "terminationMessagePolicy")
     check = {"name": name, "command": command, "volumeMounts": list(service["volumeMounts"])}
-    template["spec"]["initContainers"].append({**{field: service[field] for field in shared if field in service}, **check})
+    template["spec"]["initContainers"].append(
+        {**{field: service[field] for field in shared if field in service}, **check}
+    )
 
 
 def mount_sudo(template: JsonObject) -> None:
