@@ -20,6 +20,7 @@ from moorage.core.meta import key_of
 from moorage.core.secret_data import secret_data
 from moorage.demo.openstack import log_in_as_admin
 from moorage.kube import resources
+from moorage.openstack.adoption.job import CONSENT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -268,6 +269,12 @@ async def test_a_database_of_an_older_release_is_not_migrated_without_consent(ap
         assert sql("SELECT version_num FROM alembic_version") == initial
         sql(f"UPDATE alembic_version SET version_num = '{head}'")
         await api.client.delete(resources.JOBS, api.key("second-db-check"), propagation="Background")
+        if sql("SELECT id FROM volumes WHERE deleted = 0 AND host <> ''"):  # those of the first Cinder need consent
+            held = await api.until(
+                CINDER, "second", lambda obj: "it: no backend" in condition(obj, "DatabaseReady")[2], 120
+            )
+            consent = {CONSENT: condition(held, "DatabaseReady")[2].split('"')[-2]}
+            await api.client.patch(CINDER, api.key("second"), {"metadata": {"annotations": consent}})
         await api.until(resources.SECRETS, "second-db-connection", bool, 120)
     finally:
         await api.client.delete(CINDER, api.key("second"))

@@ -117,6 +117,7 @@ async def test_adopted_volumes_are_named_and_moved_with_their_data(volumes, api,
     assert f"services to remove: {OLD}" in moorage(f"{move} nfs-a --yes")
     assert OLD not in openstack("volume", "service", "list")
     assert sql("SELECT host FROM `groups` WHERE cluster_name IS NULL") == "cinder@fast#fast"
+    sql("UPDATE volumes SET group_id = NULL; DELETE FROM `groups`")
 
     for name, digest in data.items():
         openstack("volume", "create", "--source", name, f"copy-{name}")
@@ -148,6 +149,7 @@ async def test_purge_keeps_a_removed_service_that_volumes_refer_to(volumes, api,
 async def test_status_follows_what_users_get(volumes, api, sql, moorage):
     openstack = volumes.deployment.openstack
     await reports(api, BACKEND, "fast")
+    sql("UPDATE quota_classes SET hard_limit = -1")
     for name in ("moving", "failed"):
         openstack("volume", "create", "--size", "1", "--type", "fast", name)
     poll(lambda: sql("SELECT COUNT(*) FROM volumes WHERE status = 'creating'") == "0", what="both volumes")
