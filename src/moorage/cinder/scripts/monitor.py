@@ -157,7 +157,10 @@ def watch_inventory(read: Callable[[], Facts]) -> Callable[[], Facts]:
 
     def latest() -> Facts:
         result = check.result
-        return {} if isinstance(result, Fault) else {"inventory": result}
+        if isinstance(result, Fault):
+            print(f"volumes are not checked: {result.message}", file=sys.stderr, flush=True)
+            return {}
+        return {"inventory": result}
 
     return latest
 
