@@ -92,7 +92,6 @@ async def test_adopted_volumes_are_named_and_moved_with_their_data(volumes, api,
         UPDATE volumes SET provider_location = '127.0.0.1:/a' WHERE display_name = 'on-nfs';
         INSERT INTO `groups` (id, user_id, project_id, group_type_id, host, cluster_name, deleted)
         VALUES ('group', 'u', 'p', 't', '{OLD}#rbd-1', 'ha@rbd-1#rbd-1', 0);
-        UPDATE volumes SET group_id = 'group', cluster_name = 'ha@rbd-1#rbd-1' WHERE display_name = 'on-rbd';
     """)
     move = f"cinder move-volumes --from-host {OLD} --to-backend"
     assert "still sends heartbeats" in moorage(f"{move} fast --yes --partial", code=1)
@@ -113,6 +112,7 @@ async def test_adopted_volumes_are_named_and_moved_with_their_data(volumes, api,
     assert OLD in await reports(api, CINDER, "cinder", "volumes-stranded")
     assert "VolumesStranded" in moorage("status Cinder cinder")
 
+    sql("UPDATE volumes SET group_id = 'group', cluster_name = 'ha@rbd-1#rbd-1' WHERE display_name = 'on-rbd'")
     assert "services to remove: none" in moorage(f"{move} fast --yes --partial")
     assert f"services to remove: {OLD}" in moorage(f"{move} nfs-a --yes")
     assert OLD not in openstack("volume", "service", "list")
