@@ -190,6 +190,7 @@ def _candidate(
         trial=own_jobs.get(f"{meta.name}-{TRIAL}"),
     )
 
+
 async def _audit(monitors: HealthCache, ctx: ReconcileContext, state: CinderState) -> CinderFindings:
     cinder = state.cinder
     scheduler = state.owned(DEPLOYMENT, SCHEDULER)

@@ -94,7 +94,7 @@ def _volume_services(state: CinderState) -> Check:
 
 def _placement_failure(state: CinderState, name: str, attached: list[AttachedBackend]) -> Check | None:
     """Explain why no backend takes a new volume. A drain is deliberate, so it is neither Working nor an outage."""
-    command = f"moorage status -n {state.cinder.metadata.namespace}"
+    command = "moorage cinder audit"
     selected = [backend for backend in attached if backend.service["host"] not in state.audit.without_type]
     if not selected:
         message = "no volume can be created, because no volume type selects an attached backend"
