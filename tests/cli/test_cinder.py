@@ -122,6 +122,14 @@ def test_plan_names_the_commands_that_preview_a_backend(moorage):
     assert "not CinderBackend. Use `moorage diff`" in done.stderr
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "count"), [("healthy", "has 3 volumes"), ("down", "may have volumes")])
+def test_delete_counts_the_volumes_of_a_backend(moorage, where, name, count):
+    done = moorage("delete", "CinderBackend", name, "--dry-run", *where)
+    assert done.stderr.startswith(f"cinderbackend/{name}: {count}")
+    assert "keeps its volumes" in done.stdout
+
+
 def test_explain_shows_the_rules_of_a_field(moorage):
     assert "leave out the client. prefix" in moorage("explain", "CinderBackend.spec.rbd.user").stdout
     assert "must be 1" in moorage("explain", "Cinder.spec.volume.deployment.replicas").stdout

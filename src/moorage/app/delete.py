@@ -10,7 +10,7 @@ from itertools import groupby
 from typing import Final
 
 from moorage.app.cluster import label_of
-from moorage.app.deletion_effects import effects, other_contents, retained_data, settle_retention
+from moorage.app.deletion_effects import effects, other_contents, retained_data, settle_retention, volume_count
 from moorage.app.status import state_of, states
 from moorage.app.waiting import until
 from moorage.core.errors import RefusedError
@@ -46,7 +46,7 @@ class Deletion:
 
     Args:
         report: receives an object's label, its outcome, and what else its deletion keeps or deletes.
-        progress: receives an object's label and what its deletion waits for.
+        progress: receives an object's label and what its deletion waits for, or its number of volumes beforehand.
     """
 
     client: Client
@@ -87,6 +87,8 @@ class Deletion:
         obj = await self.client.get(resource, key)
         uid = obj["metadata"]["uid"]
         consequences = await effects(self.client, obj)
+        if resource.kind == "CinderBackend":
+            self.progress(label_of(resource.kind, key.name), volume_count(obj))
         if resource.kind in ("Keystone", "Cinder") and not self.dry_run:
             await protect_database(self.client, obj)  # in case the operator has not done so yet
         if resource.kind == "Keystone" and not self.dry_run:

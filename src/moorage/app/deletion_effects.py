@@ -37,9 +37,9 @@ _ALWAYS_KEPT: Final = {
     "ExternalKeystone": "the cloud and the files installed there; it waits for its backends, "
     "and its Secrets are deleted unless they have files of released backends",
     "Cinder": "its database and all volumes",
-    "CinderBackend": "its volumes, which cannot be managed until the backend is attached again",
     "CinderBackupBackend": "its backups, which cannot be restored until it is attached again",
 }
+_VOLUME_COUNT: Final = ("status", "volumeService", "volumes")
 _SERVICE_CHILDREN: Final = (
     "app.kubernetes.io/managed-by=keystone-operator",
     f"{MANAGED_BY}={OPERATOR},app.kubernetes.io/instance",
@@ -70,6 +70,16 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
         yield f"{verb} its encryption key, and any volume that Moorage created"
     elif kind == "KeystoneIdentityBackend":
         yield from deletion_effects(obj)
+    elif kind == "CinderBackend" and value_at(obj, *_VOLUME_COUNT) != 0:
+        yield "keeps its volumes, which cannot be managed until the backend is attached again"
+
+
+def volume_count(backend: JsonObject) -> str:
+    """Describe how many volumes a CinderBackend's service last reported."""
+    count = value_at(backend, *_VOLUME_COUNT)
+    if count is None:
+        return "may have volumes; its service reports no count"
+    return "has 1 volume" if count == 1 else f"has {count or 'no'} volumes"
 
 
 def _of_keystone(keystone: JsonObject, data: dict[tuple[ResourceType, str], JsonObject]) -> Iterator[str]:
