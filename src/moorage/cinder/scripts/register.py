@@ -17,6 +17,8 @@ from keystoneauth1 import adapter, exceptions, session
 from keystoneauth1.identity import v3
 
 SERVICE_TYPE = "block-storage"
+LEGACY_TYPE = "volumev3"
+"""The only type that some clients look up, such as gophercloud 1."""
 WAIT_SECONDS = 240
 """Keystone is often deployed at the same time as Cinder."""
 
@@ -76,9 +78,19 @@ def register_user(api: adapter.Adapter, settings: Settings) -> None:
     api.put(f"/projects/{project['id']}/users/{user['id']}/roles/{role['id']}")
 
 
-def register_endpoints(api: adapter.Adapter, settings: Settings) -> None:
+def has_foreign_endpoints(api: adapter.Adapter, settings: Settings, service_type: str) -> bool:
+    service = find(api, "service", type=service_type)
+    if service is None:
+        return False
+
+    query = {"service_id": service["id"], "region_id": settings["region"]}
+    endpoints = api.get("/endpoints", params=query).json()["endpoints"]
+    return any(endpoint.get("description") != settings["marker"] for endpoint in endpoints)
+
+
+def register_endpoints(api: adapter.Adapter, settings: Settings, service_type: str, name: str) -> None:
     marker = settings["marker"]
-    service = find_or_create(api, "service", {"type": SERVICE_TYPE}, name="cinder", description=marker)
+    service = find_or_create(api, "service", {"type": service_type}, name=name, description=marker)
     for interface in ("internal", "public"):
         url = settings[interface]
         query = {"service_id": service["id"], "interface": interface, "region_id": settings["region"]}
@@ -96,7 +108,9 @@ def main(settings: Settings) -> None:
     try:
         api = log_in(settings)
         register_user(api, settings)
-        register_endpoints(api, settings)
+        register_endpoints(api, settings, SERVICE_TYPE, "cinder")
+        if not has_foreign_endpoints(api, settings, LEGACY_TYPE):
+            register_endpoints(api, settings, LEGACY_TYPE, "cinderv3")
     except exceptions.Unauthorized:
         sys.exit(f'Keystone rejects the password of "{settings["admin"]}"; check spec.bootstrap.adminPasswordSecretRef')
     except exceptions.ClientException as error:
