@@ -353,6 +353,11 @@ spec:
                   revision:
                     type: string
                     description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                  inEffect:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: The running values of held storage settings, by field path.
                 required:
                 - cause
                 - message
@@ -416,6 +421,10 @@ spec:
                 - host
                 - phase
                 - ready
+              waitingForMovesSince:
+                type: string
+                description: When a restart of the service began to wait for running moves.
+                format: date-time
             default:
               observedGeneration: -1
         required:

@@ -319,6 +319,11 @@ spec:
                   revision:
                     type: string
                     description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                  inEffect:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: The running values of held storage settings, by field path.
                 required:
                 - cause
                 - message

@@ -1083,6 +1083,13 @@ spec:
                     example:
                     - NFS
                     - RBD
+                  moveWaitSeconds:
+                    type: integer
+                    format: int32
+                    description: 'How long a change waits for running moves before it restarts a volume service; 0 turns the
+                      wait off. Default: 3600.'
+                    minimum: 0
+                    maximum: 86400
                   heartbeatStaleSeconds:
                     type: integer
                     format: int32
@@ -1834,6 +1841,11 @@ spec:
                   revision:
                     type: string
                     description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                  inEffect:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: The running values of held storage settings, by field path.
                 required:
                 - cause
                 - message
@@ -1964,6 +1976,11 @@ spec:
                       revision:
                         type: string
                         description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                      inEffect:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: The running values of held storage settings, by field path.
                     required:
                     - cause
                     - message

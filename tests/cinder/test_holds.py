@@ -5,9 +5,12 @@ from functools import reduce
 import pytest
 from tests.cinder.harness import BACKEND, BACKUP_BACKEND, CINDER, cephx_key, deployed, with_storage
 
+from moorage.apiserver.patch import merge_patch
+from moorage.app.lint import lint_manifests
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
 from moorage.openstack.kinds import JOB, NETWORK_POLICY
+from moorage.runtime.manifests import Manifest
 
 pytestmark = pytest.mark.slow
 KINDS = {"cinder": CINDER, "rbd-a": BACKEND, "nfs-a": BACKEND, "vault": BACKUP_BACKEND}
@@ -101,6 +104,28 @@ async def test_unusable_change_is_held_and_cannot_be_forced(harness, name, field
     assert held.fields[0].startswith(f"spec.{field}")
     assert held.revision == ""
     assert await harness.pod_inputs() == before
+
+
+@pytest.mark.parametrize(
+    ("name", "block", "field", "typo", "other"),
+    [
+        ("rbd-a", "rbd", "pool", "typo", "other"),
+        ("rbd-a", "rbd", "monitors", ["typo.test"], ["other.test"]),
+        ("nfs-a", "nfs", "path", "/typo", "/other"),
+        ("vault", "rbd", "pool", "typo", "other"),
+    ],
+)
+async def test_only_the_revert_of_held_storage_draws_no_warning(harness, name, block, field, typo, other):
+    running = (await harness.get(KINDS[name], name))["spec"][block][field]
+    await change(harness, name, f"{block}.{field}", typo)
+    stored = await harness.get(KINDS[name], name)
+
+    def is_warned(value):
+        edited = merge_patch(stored, {"spec": {block: {field: value}}})
+        findings = lint_manifests([Manifest("edited", 1, edited)], [stored]).findings
+        return f"spec.{block}.{field}" in [item.path for item in findings]
+
+    assert (is_warned(running), is_warned(other)) == (False, True)
 
 
 async def test_forcing_one_key_does_not_force_the_next(harness):

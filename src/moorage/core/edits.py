@@ -20,15 +20,23 @@ class HeldChange(NamedTuple):
         cause: one CamelCase word.
         revision: the value of the annotation that forces the change; empty if it cannot be forced.
         fields: the paths of the fields to check.
+        in_effect: the running values by field path, where admission must recognize a revert. Never secret.
     """
 
     cause: str
     revision: str
     message: str
     fields: tuple[str, ...] = ()
+    in_effect: Mapping[str, str] | None = None
 
     def to_wire(self) -> dict[str, Any]:
-        wire = {"cause": self.cause, "message": self.message, "fields": list(self.fields), "revision": self.revision}
+        wire = {
+            "cause": self.cause,
+            "message": self.message,
+            "fields": list(self.fields),
+            "revision": self.revision,
+            "inEffect": dict(self.in_effect or {}),
+        }
         return {name: value for name, value in wire.items() if value}
 
 
@@ -36,7 +44,9 @@ def held_change_of(obj: Mapping[str, Any]) -> HeldChange | None:
     stored = (obj.get("status") or {}).get("heldChange")
     if not stored:
         return None
-    return HeldChange(stored["cause"], stored.get("revision", ""), stored["message"], tuple(stored.get("fields", ())))
+
+    fields = tuple(stored.get("fields", ()))
+    return HeldChange(stored["cause"], stored.get("revision", ""), stored["message"], fields, stored.get("inEffect"))
 
 
 def is_forced(annotations: Mapping[str, str] | None, *revisions: str, accepts_true: bool = False) -> bool:

@@ -42,6 +42,7 @@ class HeldChangeStatus(Model):
     revision: str | None = field(
         None, doc="The value of the force-rollout annotation that forces it. Absent if it cannot be forced."
     )
+    in_effect: dict[str, str] | None = field(None, doc="The running values of held storage settings, by field path.")
 
 
 def health_field() -> Any:

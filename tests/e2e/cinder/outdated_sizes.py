@@ -1,52 +1,28 @@
 """Runs in the Cinder image: use real drivers on volumes that have 3 GiB on their storage, and 1 GiB in the database.
 
-Usage: outdated_sizes.py guarded|unguarded|nfs. A release in /mnt/release replaces the image's own.
+Usage: outdated_sizes.py guarded|unguarded|nfs.
 Prints the resulting GiB of each operation, and whether the data at 2.5 GiB is still there. The database is mocked.
 """
 
-import json
 import os
-import runpy
 import sys
-import uuid
-from importlib.metadata import version
 from types import SimpleNamespace
 from unittest import mock
 
-sys.path[:0] = ["/mnt/release", "/opt"]
+from in_image import ADMIN, load_driver, rbd_driver, record, report
+from oslo_concurrency import processutils
 
-from cinder.cmd import volume as command  # noqa: E402
-from oslo_concurrency import processutils  # noqa: E402
-from oslo_utils import importutils  # noqa: E402
-
-from cinder import context, exception, objects  # noqa: E402
+from cinder import exception, objects
 
 GIB = 2**30
 OFFSET = 5 * GIB // 2
 DATA = b"written after the backup"
-ADMIN = context.RequestContext("user", "project", is_admin=True)
-
-
-def load_driver(path, **options):
-    from cinder.volume.configuration import Configuration
-    from cinder.volume.driver import volume_opts
-
-    settings = Configuration(volume_opts, config_group="backend")
-    vars(settings).update(options)
-    return importutils.import_object(f"cinder.volume.drivers.{path}", configuration=settings, host="cinder@backend")
-
-
-def record(size):
-    unset = dict.fromkeys(("_name_id", "encryption_key_id", "volume_type", "volume_type_id", "display_name"))
-    state = {"attach_status": "detached", "use_quota": True, "admin_metadata": {"format": "raw"}}
-    return objects.Volume(ADMIN, id=str(uuid.uuid4()), size=size, provider_location="localhost:/a", **state, **unset)
 
 
 def on_rbd():
     from cinder.volume.drivers.rbd import RBDVolumeProxy
 
-    driver = load_driver("rbd.RBDDriver", rbd_pool="volumes", rbd_user="cinder", rbd_ceph_conf="/etc/ceph/ceph.conf")
-    driver.do_setup(ADMIN)
+    driver = rbd_driver()
 
     def outdated():
         volume = record(1)
@@ -111,15 +87,5 @@ def on_nfs():
     yield "connect after the repair", attempt(driver.initialize_connection, {})
 
 
-def main():
-    objects.register_all()
-    command.CONF([], project="cinder")
-    print(json.dumps({"release": version("cinder"), **dict(on_nfs() if mode == "nfs" else on_rbd())}))
-
-
 mode = sys.argv.pop()
-if mode == "guarded":
-    command.main = main
-    runpy.run_path("/opt/run_volume.py", run_name="__main__")
-else:
-    main()
+report(on_nfs if mode == "nfs" else on_rbd, mode == "guarded")

@@ -21,7 +21,7 @@ from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdic
 from moorage.schema.structural import blocks_rules
 
 from . import options, overlaps
-from .edits import spec_edits
+from .edits import spec_edits, warnings_for
 
 MAX_NAME: Final = 35
 """The name part of the annotation `last-service-remove-<name>-job-uid` may have 63 characters."""
@@ -71,7 +71,7 @@ def _check_name(name: str, cinder: str) -> Iterator[FieldError]:
 def _edit_warnings(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[str]:
     if old is not None:
         with suppress(ValidationError):  # this update repairs an unparseable stored object
-            yield from map(str, spec_edits(KIND.parse({**old, "status": None}).spec, spec))
+            yield from warnings_for(spec_edits(KIND.parse({**old, "status": None}).spec, spec), old)
 
 
 def _check_extra_options(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[Finding]:

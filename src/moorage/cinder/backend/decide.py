@@ -17,8 +17,9 @@ from moorage.runtime.spec import Finalized
 
 from . import manifests
 from .detach import detach, stop_service, sweep_secrets
-from .holds import edit_lacks_key, remove_check_job, running_backend, storage_hold
+from .holds import edit_lacks_key, remove_check_job, storage_hold
 from .render import Unrenderable
+from .rollout import desired_deployment
 from .state import BackendState, Plan
 
 POLL: Final = 15.0
@@ -46,21 +47,25 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
     if state.deployment is not None and is_terminating(state.deployment):
         return Waiting("WaitingForProjection", "the previous volume service is still stopping", after=POLL)
 
-    hold = storage_hold(state)
     if "VolumeService" not in state.done:
-        # Held storage settings hold back the backend's other edits, but not those of the Cinder, such as an upgrade.
-        backend = running_backend(state) if hold else state.backend
-        secret = state.mounted_secret if hold or files is None else files.name
-        assert secret is not None, "only a service that mounts a Secret is held"
-        deployment = manifests.volume_deployment(cinder, backend, state.baseline, secret, state.host_mounts)
         projection = _projection(state, cinder, files) if files else []
-        return Plan("VolumeService", (*projection, Ensure(DEPLOYMENT, deployment)))
+        deployment = None if state.move_wait else desired_deployment(state)
+        rollout = [Ensure(DEPLOYMENT, deployment)] if deployment else []
+        return Plan("VolumeService", (*projection, *rollout))
 
     return (
-        state.once("KeyCheck", *(filter(None, [hold.action]) if hold else remove_check_job(state)))
+        _check_storage(state)
         or (_prune(state, files) if files else None)
         or Done(after=POLL / 3 if _is_starting(state.deployment) else POLL)
     )
+
+
+def _check_storage(state: BackendState) -> Plan | None:
+    if hold := storage_hold(state):
+        return state.once("KeyCheck", hold.action) if hold.action else None
+    if state.move_wait and state.storage_change:
+        return None  # without its Job, the waiting change would be tested again
+    return state.once("KeyCheck", *remove_check_job(state))
 
 
 def _is_starting(deployment: JsonObject | None) -> bool:

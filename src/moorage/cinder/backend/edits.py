@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackendSpec
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.edits import Edit
+from moorage.core.meta import JsonObject
 from moorage.render.ini import read_ini
+from moorage.runtime.parsing import value_at
 
 _ZONE: Final = "backend_availability_zone"
 _STRANDED: Final = (
@@ -29,6 +31,13 @@ def spec_edits(old: CinderBackendSpec, new: CinderBackendSpec) -> Iterator[Edit]
     if before != after:
         effect = "existing volumes stay in the previous zone, where no backend may be left to clone them"
         yield Edit(f"spec.extraOptions[{_ZONE}]", before, after, effect)
+
+
+def warnings_for(edits: Iterable[Edit], stored: JsonObject) -> Iterator[str]:
+    """Describe the edits of a stored object, except those that revert a held change."""
+    for edit in edits:
+        if edit.after != value_at(stored, "status", "heldChange", "inEffect", edit.path):
+            yield str(edit)
 
 
 def mounted_edits(files: Mapping[str, bytes], name: str, spec: CinderBackendSpec) -> list[Edit]:

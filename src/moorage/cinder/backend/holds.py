@@ -1,4 +1,4 @@
-"""Keep a volume service on its running storage settings until the new ones have passed their test."""
+"""Keep a volume service on its running settings until the new ones have passed their test, and its moves have ended."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.workload import names, storage_check
 from moorage.cinder.workload.storage_check import Hold
 from moorage.core.conditions import find
-from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
+from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
 from moorage.render.ini import read_ini
 from moorage.runtime.children import Remove
 
@@ -15,6 +15,7 @@ from .manifests import labels
 from .render import describe_faults
 from .state import BackendState
 
+WAITING_FOR_MOVES = "WaitingForMoves"
 _MOUNTED_FIELDS = {"cluster_name": "rbd_cluster_name", "user": "rbd_user", "pool": "rbd_pool"}
 
 
@@ -32,6 +33,19 @@ def storage_hold(state: BackendState) -> Hold | None:
     marks = labels(cinder, state.backend, storage_check.KEY_CHECK)
     job = storage_check.check_job(cinder, state.baseline, cinder.spec.volume.deployment, name, marks, change)
     return storage_check.hold(change, job, state.check_job)
+
+
+def move_hold(state: BackendState) -> Hold | None:
+    wait = state.move_wait
+    if wait is None:
+        return None
+
+    message = (
+        "the change restarts the service, so it waits for the volumes that are moving from or to this backend, at most"
+        f" until {wait.deadline:%Y-%m-%d %H:%M:%S} UTC (the Cinder's spec.volume.moveWaitSeconds)."
+        f" To interrupt them, set the annotation {FORCE_ROLLOUT}={wait.revision}"
+    )
+    return Hold(WAITING_FOR_MOVES, message, change=HeldChange(WAITING_FOR_MOVES, wait.revision, message))
 
 
 def option_hold(state: BackendState) -> Hold | None:

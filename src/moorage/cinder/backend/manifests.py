@@ -8,7 +8,7 @@ from typing import Final
 from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend, Nfs
 from moorage.cinder.types.ceph import CephPool
-from moorage.cinder.types.service import Cinder
+from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload import exports, names, pods
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import (
@@ -16,6 +16,7 @@ from moorage.cinder.workload.monitor import (
     monitor_container,
     service_probes,
 )
+from moorage.core.digest import json_digest
 from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import JOB
@@ -25,6 +26,8 @@ from moorage.render.bundle import Bundle
 from .render import BACKEND_DIR, OVERLAY_DIR
 
 BACKEND_VOLUME: Final = "backend"
+TEMPLATE_HASH: Final = f"{GROUP}/template-hash"
+"""Shows whether a change restarts the pod. The live template cannot, because it also has defaults."""
 
 
 def labels(cinder: Cinder, backend: CinderBackend, component: str) -> dict[str, str]:
@@ -84,6 +87,7 @@ def volume_deployment(
     manifest = pods.deployment(instance, baseline, template, names.VOLUME)
     manifest["spec"]["selector"] = {"matchLabels": selector}
     manifest["metadata"]["labels"] |= selector
+    manifest["metadata"]["annotations"][TEMPLATE_HASH] = json_digest(template)
     manifest["metadata"]["name"] = names.volume_deployment(instance.name, backend.metadata.name)
     return manifest
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from moorage.cinder import ceph, indices, metrics
-from moorage.cinder.types.backend import KIND
+from moorage.cinder.types.backend import KIND, CinderBackend
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import Cinder, parse_cinder
 from moorage.cinder.workload import names, storage_check
@@ -32,7 +32,9 @@ from .findings import backend_findings
 from .holds import running_backend
 from .manifests import labels, storage_of
 from .render import option_faults, render_files
-from .state import BackendState
+from .rollout import allowed_wait
+from .running_moves import has_running_move
+from .state import BackendState, MoveWait
 
 
 async def observe(
@@ -100,7 +102,25 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
         pods=await health.report(ctx, backend.key, cinder, deployment, host, selector) if deployment else PodReport(),
     )
-    return replace(state, storage_change=await _storage_change(ctx, state, cinder))
+    state = replace(state, storage_change=await _storage_change(ctx, state, cinder))
+    return replace(state, move_wait=await _move_wait(ctx, state, cinder))
+
+
+async def _move_wait(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> MoveWait | None:
+    wait = allowed_wait(state, _storage_revision(ctx, state.backend), ctx.now())
+    if wait is None:
+        return None
+
+    is_moving = await has_running_move(ctx, cinder, state.name)
+    if is_moving is None:
+        is_moving = state.backend.status.waiting_for_moves_since is not None
+    return wait if is_moving else None
+
+
+def _storage_revision(ctx: ReconcileContext, backend: CinderBackend) -> str:
+    rbd = backend.spec.rbd
+    key_secret = ctx.cache.get(SECRET, backend.key._replace(name=rbd.key_secret_ref.name)) if rbd else None
+    return storage_check.revision_of(backend, key_secret)
 
 
 async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> StorageChange | None:
@@ -115,14 +135,12 @@ async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Ci
     if not running or not storage_check.may_work(state.pods):
         return None
 
-    rbd = backend.spec.rbd
-    key_secret = ctx.cache.get(SECRET, backend.key._replace(name=rbd.key_secret_ref.name)) if rbd else None
     change = StorageChange(
-        path="spec.rbd" if rbd else "spec.nfs",
+        path="spec.rbd" if backend.spec.rbd else "spec.nfs",
         new=Access(storage_of(backend), files.name),
         running=Access(storage_of(running_backend(state)), mounted),
         has_new_key=not ceph.is_same_key(files.data.get("keyring", b""), running.get("keyring", b"")),
-        revision=storage_check.revision_of(backend, key_secret),
+        revision=_storage_revision(ctx, backend),
         now=ctx.now(),
         host_mounts=state.host_mounts,
         reported=backend.status.held_change,

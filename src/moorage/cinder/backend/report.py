@@ -22,13 +22,14 @@ from moorage.core.health import Check
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome, Stalled
 from moorage.core.remote_errors import redact
+from moorage.core.timestamps import format_timestamp
 from moorage.openstack.workloads import rollout_progress
 from moorage.render.bundle import Bundle
 from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
-from .holds import option_hold, running_backend, storage_hold
+from .holds import WAITING_FOR_MOVES, move_hold, option_hold, running_backend, storage_hold
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
 
@@ -38,7 +39,7 @@ REASONS: Final = {
     "CredentialsReady": (
         "CredentialsNotRequired", "CredentialsAvailable", "WaitingForCredentials", "WaitingForParent", UNAVAILABLE,
     ),
-    CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", CHANGE_HELD_BACK, *HOLD_REASONS),
+    CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", CHANGE_HELD_BACK, *HOLD_REASONS, WAITING_FOR_MOVES),
     SERVICE_UP: ("ServiceUp", "NotProjected", "PodFailing", *DIAGNOSES),
     RECONCILING: ("ServiceNotUp",),
     "Ready": ("AllReady", "NotAllReady", "Detaching"),
@@ -52,7 +53,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     if state.deleting:
         return _detaching(state, outcome)
 
-    hold = storage_hold(state) or option_hold(state) if isinstance(outcome, Done) else None
+    hold = storage_hold(state) or move_hold(state) or option_hold(state) if isinstance(outcome, Done) else None
     projected = _config_projected(state, outcome, hold)
     parts = [state.credentials, *([projected] if projected else [])]
     ready = aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED))
@@ -68,7 +69,11 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     events = (*_events(state, phase, cause.message, service), *_hold_events(state, projected))
     return Report(
         conditions=(*parts, service, ready, *_reconciling(ready, service)),
-        status={"volumeService": status, "findings": summarize(state.findings)},
+        status={
+            "volumeService": status,
+            "findings": summarize(state.findings),
+            "waitingForMovesSince": state.move_wait and format_timestamp(state.move_wait.since),
+        },
         events=events,
         checks=_checks(state, phase, service, cause.message),
         held=hold.change if hold else None,

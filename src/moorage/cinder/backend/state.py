@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Final, Literal, TypeAlias
 
 from moorage.cinder.audit.findings import Finding
@@ -59,6 +60,15 @@ class Plan:
 
 
 @dataclass(frozen=True, slots=True)
+class MoveWait:
+    """A restart that waits for running moves. `revision` is the value of the annotation that ends the wait."""
+
+    since: datetime
+    deadline: datetime
+    revision: str
+
+
+@dataclass(frozen=True, slots=True)
 class BackendState:
     """The inputs, live children and progress of one reconcile.
 
@@ -91,6 +101,7 @@ class BackendState:
     job: JsonObject | None = field(default=None, repr=False)
     check_job: JsonObject | None = field(default=None, repr=False)
     storage_change: StorageChange | None = None
+    move_wait: MoveWait | None = None
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)
     pods: PodReport = field(default_factory=PodReport)
     findings: Sequence[Finding] | None = None

@@ -9,9 +9,10 @@ from typing import Final
 from pydantic import ValidationError
 
 from moorage.cinder import catalog
-from moorage.cinder.backend.edits import export_edits, pool_edits
+from moorage.cinder.backend.edits import export_edits, pool_edits, warnings_for
 from moorage.cinder.types.backup_backend import KIND, CinderBackupBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
+from moorage.core.edits import Edit
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.openstack.options import check_option, is_stored
@@ -49,7 +50,7 @@ def _findings(spec: CinderBackupBackendSpec, review: Review) -> Iterator[Finding
     yield from _other_targets(spec.cinder_ref.name, review)
     if review.old is not None:
         with suppress(ValidationError):  # this update repairs an unparseable stored object
-            yield from _edit_warnings(KIND.parse({**review.old, "status": None}).spec, spec)
+            yield from warnings_for(_edits(KIND.parse({**review.old, "status": None}).spec, spec), review.old)
 
 
 def _other_targets(cinder: str, review: Review) -> Iterator[Finding]:
@@ -63,11 +64,11 @@ def _other_targets(cinder: str, review: Review) -> Iterator[Finding]:
         yield f"{path}: this target stays unused until Cinder {cinder} sets spec.backup.enabled to false"
 
 
-def _edit_warnings(old: CinderBackupBackendSpec, new: CinderBackupBackendSpec) -> Iterator[str]:
+def _edits(old: CinderBackupBackendSpec, new: CinderBackupBackendSpec) -> Iterator[Edit]:
     if old.nfs and new.nfs:
-        yield from map(str, export_edits(old.nfs.share, new.nfs.share, "backups"))
+        yield from export_edits(old.nfs.share, new.nfs.share, "backups")
     if old.rbd and new.rbd:
-        yield from map(str, pool_edits("spec.rbd", old.rbd, new.rbd, "backups"))
+        yield from pool_edits("spec.rbd", old.rbd, new.rbd, "backups")
 
 
 ADMISSION: Final = Admission(

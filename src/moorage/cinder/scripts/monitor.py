@@ -7,6 +7,7 @@ storage keeps sending heartbeats.
     /ready    200 while the service can do its work.
     /live     503 if the service is silent although everything that it needs works, so that it is restarted.
     /status   the diagnosis as JSON.
+    /moves    the unfinished moves as JSON. They are read on request, so that a restart misses none that just began.
 """
 
 from __future__ import annotations
@@ -27,13 +28,14 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
-    from . import monitor_broker, monitor_ceph, monitor_database, monitor_inventory, monitor_nfs
+    from . import monitor_broker, monitor_ceph, monitor_database, monitor_inventory, monitor_moves, monitor_nfs
     from .faults import TIMEOUT, Facts, Fault, Full
 else:  # in a pod, the scripts are files in one directory
     import monitor_broker
     import monitor_ceph
     import monitor_database
     import monitor_inventory
+    import monitor_moves
     import monitor_nfs
     from faults import TIMEOUT, Facts, Fault, Full
 
@@ -167,6 +169,9 @@ def watch_inventory(read: Callable[[], Facts]) -> Callable[[], Facts]:
 
 def serve(monitor: Monitor, host: str, port: int, inventory: Callable[[], Facts] = dict) -> None:
     def respond(path: str) -> tuple[bool, Facts]:
+        if path == "/moves":
+            return True, {"host": host, **monitor_moves.unfinished_moves(host)}
+
         found = {"host": host, "unmounted": monitor_nfs.other_mount_errors(), **monitor.status()}
         if path == "/status":
             found.update(inventory())

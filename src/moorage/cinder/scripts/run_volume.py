@@ -1,4 +1,4 @@
-"""Run cinder-volume so that it never shrinks an RBD image."""
+"""Run cinder-volume so that it never shrinks an RBD image, and frees those of deleted volumes."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ if __name__ == "__main__":
     volume.objects.register_all()
     volume.CONF(sys.argv[1:], project="cinder")
     import_module("size_guards").guard_volume_driver()
+    import_module("clone_guards").guard_volume_driver()
 
     sys.argv[0] = "cinder-volume"  # the name in its log
     volume.main()

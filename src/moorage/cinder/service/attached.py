@@ -54,6 +54,10 @@ class AttachedBackend:
         """The message of each kind of finding in its status."""
         return {item["id"]: item["message"] for item in (self.stored.get("status") or {}).get("findings") or ()}
 
+    @cached_property
+    def waits_for_moves(self) -> bool:
+        return bool(text_at(self.stored, "status", "waitingForMovesSince"))
+
     @property
     def storage(self) -> str:
         """Describe the export or pool, so that two backends on the same one have the same text."""

@@ -52,6 +52,9 @@ def volume_services(state: CinderState) -> RuleResult:
         return Waiting("ServiceRemoveInProgress", _listed(leaving))
     if unready:
         return Waiting("WaitingForVolumeServices", _listed(unready))
+    if moving := [backend.name for backend in running if backend.waits_for_moves]:
+        message = f"the restart of {join_limited(moving, MAX_LISTED)} waits for running moves; see the backend's status"
+        return Waiting("WaitingForVolumeServices", message)
     return Satisfied("VolumeServicesReady", f"{len(running)} up") if running else Satisfied("NoVolumeServices")
 
 

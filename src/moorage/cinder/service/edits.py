@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from pydantic import ValidationError
 
-from moorage.cinder.backend.edits import pool_edits
+from moorage.cinder.backend.edits import pool_edits, warnings_for
 from moorage.cinder.types.service import KIND, Cinder, CinderSpec
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject
@@ -35,7 +35,7 @@ def edit_warnings(cinder: Cinder, obj: JsonObject, old: JsonObject) -> Iterator[
         before = KIND.parse({**old, "status": None}).spec
     except ValidationError:  # this update repairs an unparseable stored object
         return
-    yield from map(str, _edits(before, cinder.spec, cinder.metadata.name))
+    yield from warnings_for(_edits(before, cinder.spec, cinder.metadata.name), old)
     if _fixed_keys(before) - _fixed_keys(cinder.spec):
         yield (
             "spec.extraConfig[key_manager][fixed_key]:"

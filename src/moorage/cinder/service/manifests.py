@@ -29,6 +29,7 @@ def api(cinder: Cinder, baseline: Baseline) -> JsonObject:
     instance = cinder.instance
     settings = pods.with_defaults(cinder.spec.api.deployment)
     container = api_container(instance, settings, cinder.spec.api.uwsgi, pods.credentials_env(instance))
+    container["command"] += ["--pythonpath", pods.SCRIPTS_DIR]
     template = pods.service_template(instance, baseline, settings, API, container)
     if cinder.spec.delegation:
         delegation.add_filter(template)

@@ -118,6 +118,9 @@ class CinderBackendStatus(Model):
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     volume_service: VolumeServiceStatus | None = field(None, doc="The backend's cinder-volume service.")
+    waiting_for_moves_since: str | None = field(
+        None, doc="When a restart of the service began to wait for running moves.", format="date-time"
+    )
 
 
 class CinderBackend(Resource):

@@ -39,7 +39,7 @@ PROFILE: Final = ServiceProfile(
     name="cinder",
     port=8776,
     uid=42424,
-    wsgi_module="cinder.wsgi.api:application",
+    wsgi_module="run_api:application",
     health_path="/healthcheck",
     db_sync=("db", "sync"),
     major_of_2023_1=22,
@@ -48,6 +48,7 @@ PROFILE: Final = ServiceProfile(
 )
 MAX_VOLUME_SERVICES: Final = 1000
 """Limit on `status.volumeServices`, which keeps the status small enough to store."""
+DEFAULT_MOVE_WAIT_SECONDS: Final = 3600
 
 Phase = Literal["Pending", "Projected", "Skipped", "Detaching", "RemovingService"]
 QueueType = Literal["Quorum", "Classic"]
@@ -204,6 +205,14 @@ class Volume(Model):
         max_items=2,
         list_type="set",
         example=["NFS", "RBD"],
+    )
+    move_wait_seconds: int | None = field(
+        None,
+        doc="How long a change waits for running moves before it restarts a volume service; 0 turns the wait off."
+        f" Default: {DEFAULT_MOVE_WAIT_SECONDS}.",
+        minimum=0,
+        maximum=86400,
+        format="int32",
     )
     heartbeat_stale_seconds: int = field(
         180,

@@ -93,6 +93,16 @@ class StorageChange:
 
         return tuple(f"{self.path}.{name}" for name in changed)
 
+    @property
+    def in_effect(self) -> dict[str, str]:
+        """The running values of those fields, without the key."""
+        running = self.running.storage.model_dump(by_alias=True)
+        if "monitors" in running:
+            running["monitors"] = ", ".join(running["monitors"])
+
+        paths = {f"{self.path}.{name}": name for name in _TESTED_FIELDS}
+        return {path: running[paths[path]] for path in self.fields if path in paths}
+
 
 @dataclass(frozen=True, slots=True)
 class Hold:
@@ -214,7 +224,8 @@ def hold(change: StorageChange, desired: JsonObject, live: JsonObject | None) ->
     else:
         return Hold(reasons.running, f'Job "{desired["metadata"]["name"]}" is testing {subject}', action)
 
-    return Hold(reasons.failed, message, action, HeldChange(reasons.failed, change.revision, message, change.fields))
+    reported = HeldChange(reasons.failed, change.revision, message, change.fields, change.in_effect)
+    return Hold(reasons.failed, message, action, reported)
 
 
 def remove_job(cinder: Cinder, live: JsonObject | None) -> list[Remove]:

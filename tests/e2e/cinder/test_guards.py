@@ -1,7 +1,8 @@
-"""Each release's real drivers, on volumes that are larger than the database says, as after a restore."""
+"""Each release's real code with and without Moorage's guards. The controls show when a guard can be removed."""
 
 import asyncio
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -13,7 +14,8 @@ from moorage.demo.servers.ceph import ceph
 from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
-SCRIPT = Path(__file__).with_name("outdated_sizes.py")
+HERE = Path(__file__).parent
+SEARCH_PATH = 'import sys; sys.path[:0] = ["/mnt/release", "/mnt", "/opt"]\n'
 OLDER = {"28.0.0": "1cd127a4618327e1d23b21b98d623f9c4670326b929d7d84b07e906d19ffbe24"}
 """The hash of each older release's wheel. It runs on the libraries of the image."""
 SHRINKING = ("extend to 2", "clone", "full copy", "from a snapshot")
@@ -34,14 +36,15 @@ def outcomes(request, ceph_conf, tmp_path_factory):
     folder = tmp_path_factory.mktemp("cinder")
     (folder / "ceph").mkdir()
     (folder / "ceph" / "ceph.conf").write_text(ceph_conf)
+    shutil.copy(HERE / "in_image.py", folder)
 
     if release in OLDER:
         lock = folder / "lock.txt"
         lock.write_text(f"cinder=={release} --hash=sha256:{OLDER[release]}\n")
         run(UV, "pip", "install", "--target", folder / "release", "--no-deps", "--require-hashes", "-r", lock)
 
-    def of_mode(mode):
-        result = python(image.root, folder, "-c", SCRIPT.read_text(), mode)
+    def of_mode(mode, script="outdated_sizes.py"):
+        result = python(image.root, folder, "-c", SEARCH_PATH + (HERE / script).read_text(), mode)
         assert result.returncode == 0, result.stderr
 
         found = json.loads(result.stdout)
@@ -69,3 +72,30 @@ def test_nfs_driver_needs_no_guard(outcomes):
         "extend to 4": ["done", 4, True],
         "connect after the repair": ["done", 4, True],
     }
+
+
+def test_guarded_deletion_frees_sources(outcomes):
+    assert outcomes("guarded", "deleted_clones.py") == {
+        "source first": [3, 2, 0],
+        "clone first": [1, 0],
+        "chain": [3, 3, 0],
+        "together": [0],
+        "clone of an earlier release": [0],
+        "clone in the trash": [1],
+        "clone in progress": ["next.clone_snap"],
+    }
+
+
+def test_unguarded_deletion_still_leaves_sources(outcomes):
+    """The control. clone_guards.py can go once this fails on every supported release."""
+    left = outcomes("unguarded", "deleted_clones.py")
+    assert (left["source first"], left["clone first"], left["chain"]) == ([3, 2, 1], [1, 1], [3, 3, 2])
+
+
+def test_guarded_api_switches_services_for_administrators(outcomes):
+    assert outcomes("guarded", "switched_services.py") == {"disable": True, "enable": False, "as a member": False}
+
+
+def test_unguarded_api_still_switches_nothing(outcomes):
+    """The control. service_guards.py can go once this fails on every supported release."""
+    assert outcomes("unguarded", "switched_services.py") == {"disable": False, "enable": True, "as a member": False}

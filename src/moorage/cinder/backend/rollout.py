@@ -1,0 +1,76 @@
+"""Choose the Deployment that a backend should run, and whether its restart may wait for moves."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from moorage.cinder.types.service import DEFAULT_MOVE_WAIT_SECONDS
+from moorage.core.digest import json_digest
+from moorage.core.edits import is_forced
+from moorage.core.meta import JsonObject
+from moorage.render.bundle import Bundle
+from moorage.runtime.parsing import text_at
+from moorage.runtime.projection import rolled_out
+
+from . import manifests
+from .holds import running_backend, storage_hold
+from .state import BackendState, MoveWait
+
+
+def desired_deployment(state: BackendState) -> JsonObject | None:
+    """Held storage settings hold back the backend's other edits, but not those of the Cinder, such as an upgrade."""
+    if state.cinder is None or state.baseline is None:
+        return None
+
+    if storage_hold(state) and state.mounted_secret:
+        backend, secret = running_backend(state), state.mounted_secret
+    elif isinstance(state.files, Bundle):
+        backend, secret = state.backend, state.files.name
+    else:
+        return None
+
+    return manifests.volume_deployment(state.cinder, backend, state.baseline, secret, state.host_mounts)
+
+
+def allowed_wait(state: BackendState, storage_revision: str, now: datetime) -> MoveWait | None:
+    """Return the wait that applies if a move is running, or None if no restart is due or it must not wait."""
+    live = state.active_deployment
+    if state.cinder is None or live is None or not _is_working(state):
+        return None
+
+    desired = desired_deployment(state)
+    if desired is None or _template_hash(desired) == _template_hash(live):
+        return None
+    if _host_paths(live) - _host_paths(desired):
+        return None  # only a restart ends the access to these exports
+
+    revision = f"moves-{json_digest([live['metadata']['generation'], _template_hash(desired)])[:8]}"
+    forcing = [revision]
+    if manifests.mounted_secret(desired) != state.mounted_secret:
+        forcing.append(storage_revision)  # the annotation has room for one revision
+    if is_forced(state.backend.metadata.annotations, *forcing):
+        return None
+
+    stored = state.backend.status.waiting_for_moves_since
+    since = datetime.fromisoformat(stored) if stored else now
+    limit = state.cinder.spec.volume.move_wait_seconds
+    deadline = since + timedelta(seconds=DEFAULT_MOVE_WAIT_SECONDS if limit is None else limit)
+    return MoveWait(since, deadline, revision) if now < deadline else None
+
+
+def _is_working(state: BackendState) -> bool:
+    """The change may be the repair of a service that is down. A single lost response does not end a wait."""
+    if not rolled_out(state.active_deployment):
+        return False
+    if state.pods.diagnosis is None:
+        return state.backend.status.waiting_for_moves_since is not None
+    return not state.pods.diagnosis.reason
+
+
+def _template_hash(deployment: JsonObject) -> str:
+    return text_at(deployment, "metadata", "annotations", manifests.TEMPLATE_HASH)
+
+
+def _host_paths(deployment: JsonObject) -> set[str]:
+    volumes = deployment["spec"]["template"]["spec"]["volumes"]
+    return {volume["hostPath"]["path"] for volume in volumes if "hostPath" in volume}

@@ -1,0 +1,8 @@
+"""Load Cinder's API for uWSGI, so that services can be disabled and enabled."""
+
+from __future__ import annotations
+
+from importlib import import_module
+
+application = import_module("cinder.wsgi.api").application  # first, because it reads the options
+import_module("service_guards").guard_service_api()

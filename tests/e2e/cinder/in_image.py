@@ -1,0 +1,49 @@
+"""Runs in the Cinder image: load real drivers without a database."""
+
+import json
+import runpy
+import uuid
+from importlib.metadata import version
+
+from cinder.cmd import volume as command
+from oslo_utils import importutils
+
+from cinder import context, objects
+
+ADMIN = context.RequestContext("user", "project", is_admin=True)
+
+
+def load_driver(path, **options):
+    from cinder.volume.configuration import Configuration
+    from cinder.volume.driver import volume_opts
+
+    settings = Configuration(volume_opts, config_group="backend")
+    vars(settings).update(options)
+    return importutils.import_object(f"cinder.volume.drivers.{path}", configuration=settings, host="cinder@backend")
+
+
+def record(size):
+    unset = dict.fromkeys(("_name_id", "encryption_key_id", "volume_type", "volume_type_id", "display_name"))
+    state = {"attach_status": "detached", "use_quota": True, "admin_metadata": {"format": "raw"}}
+    return objects.Volume(ADMIN, id=str(uuid.uuid4()), size=size, provider_location="localhost:/a", **state, **unset)
+
+
+def rbd_driver():
+    driver = load_driver("rbd.RBDDriver", rbd_pool="volumes", rbd_user="cinder", rbd_ceph_conf="/etc/ceph/ceph.conf")
+    driver.do_setup(ADMIN)
+    return driver
+
+
+def report(outcomes, guarded):
+    """Print the names and values that `outcomes` yields."""
+
+    def main():
+        objects.register_all()
+        command.CONF([], project="cinder")
+        print(json.dumps({"release": version("cinder"), **dict(outcomes())}))
+
+    if guarded:
+        command.main = main
+        runpy.run_path("/opt/run_volume.py", run_name="__main__")
+    else:
+        main()

@@ -1,0 +1,219 @@
+"""Edit, interrupt, repair, drain and clean up a real Cinder, with the commands of the maintenance guide."""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+from tests.docs.commands import blocks
+from tests.e2e.cinder.deployment import BACKEND, CINDER, deployed, session
+from tests.e2e.cinder.volume_data import Volumes
+from tests.e2e.cloud import holds
+from tests.real.process import poll
+from tests.real.volumes import CLOUD
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
+GUIDE = "docs/guides/cinder-maintenance.md"
+WAITING = holds("ConfigProjected", "False", "WaitingForMoves")
+
+
+@pytest.fixture(scope="module")
+def volumes(tmp_path_factory):
+    async def attach(found):
+        async with session(found.deployment) as api:
+            settings = {"migrateTo": ["NFS", "RBD"], "deployment": {"terminationGracePeriodSeconds": 10}}
+            spec = {"volume": settings, "backup": {"enabled": False}}
+            await api.client.patch(CINDER, api.key("cinder"), {"spec": spec})
+            await found.attach(api, "fast", "slow", "nfs-a", "rbd-a")
+
+    with deployed(tmp_path_factory.mktemp("cinder")) as running:
+        asyncio.run(attach(Volumes(running)))
+        yield Volumes(running)
+
+
+@pytest.fixture
+async def api(volumes):
+    async with session(volumes.deployment) as opened:
+        yield opened
+
+
+def shell(volumes, script, check=True, **variables):
+    """Run commands as the administrator of this deployment."""
+    deployment = volumes.deployment
+    client = deployment.openstack.client
+    cloud = yaml.safe_load((client.folder / "clouds.yaml").read_text())["clouds"][CLOUD]
+    env = {
+        "PATH": f"{Path(sys.executable).parent}:{client.program.parent}:{os.defpath}",
+        "HOME": str(client.folder),
+        "KUBECONFIG": str(deployment.kubeconfig),
+        "CEPH_CONF": str(deployment.ceph.conf),
+        "OS_CLOUD": CLOUD,
+        "CINDER_URL": cloud["block_storage_endpoint_override"],
+        **client.variables,
+        **variables,
+    }
+
+    done = subprocess.run(["bash", "-ec", script], env=env, capture_output=True, text=True, check=False, timeout=180)
+    assert not (check and done.returncode), done.stdout + done.stderr
+    return done
+
+
+def start_slow_move(volumes, name, backend, bytes_per_second):
+    """Start a move from `fast`, and return the volume's ID."""
+    deployment = volumes.deployment
+    id = deployment.openstack.json("volume", "show", name)["id"]
+
+    throttle(volumes, id, bytes_per_second)
+    deployment.openstack("volume", "set", "--type", backend, "--migration-policy", "on-demand", id)
+    return id
+
+
+def throttle(volumes, id, bytes_per_second):
+    limit = ("rbd_qos_read_bps_limit", str(bytes_per_second))
+    volumes.deployment.ceph.run("rbd", "config", "image", "set", f"fast/volume-{id}", *limit)
+
+
+def files(volumes):
+    return {file.name for file in volumes.deployment.export("a").glob("volume-*")}
+
+
+async def edit(api, name, percentage):
+    """Make an edit that restarts the backend, and return its previous Secret."""
+    spec = {"extraOptions": {"reserved_percentage": str(percentage)}}
+    backend = await api.client.patch(BACKEND, api.key(name), {"spec": spec})
+    return backend["status"]["volumeService"]["projectionSecret"]
+
+
+def stuck_moves(volumes):
+    audit = shell(volumes, "moorage cinder audit --stuck-after 1s -o json", check=False)
+    assert audit.stdout, audit.stderr
+    return json.dumps([item for item in json.loads(audit.stdout)["findings"] if item["id"] == "volume-move-stuck"])
+
+
+async def test_edits_of_source_and_destination_wait_for_a_move(volumes, api):
+    data = volumes.create("moving", "fast")
+    known = files(volumes)
+    id = start_slow_move(volumes, "moving", "nfs-a", 30_000_000)
+    poll(lambda: files(volumes) - known, what="the copy exists", limit=40)
+
+    secrets = {name: await edit(api, name, 1) for name in ("fast", "nfs-a")}
+    for name in secrets:
+        await api.until(BACKEND, name, WAITING, limit=20)
+
+    for name, secret in secrets.items():
+        await api.restarted(name, secret)
+    moved = volumes.deployment.openstack.json("volume", "show", id)
+    assert (moved["status"], moved["type"], volumes.digest(id)) == ("available", "nfs-a", data)
+    poll(lambda: f"volume-{id}" not in volumes.deployment.ceph.images("fast"), what="the source is deleted", limit=30)
+
+
+async def test_interrupted_moves_delay_nothing_and_are_repaired(volumes, api):
+    ceph = volumes.deployment.ceph
+    data = [volumes.create(name, "fast") for name in ("by-ceph", "by-cinder")]
+    known = files(volumes)
+    by_cinder = start_slow_move(volumes, "by-cinder", "nfs-a", 2_000_000)
+    by_ceph = start_slow_move(volumes, "by-ceph", "slow", 20_000)
+    poll(lambda: files(volumes) - known and f"volume-{by_ceph}" in ceph.images("slow"), what="both copy", limit=40)
+    [copy] = files(volumes) - known
+
+    secret = await edit(api, "fast", 2)
+    await api.until(BACKEND, "fast", WAITING, limit=20)
+    shell(volumes, "moorage force-rollout CinderBackend fast -n openstack")
+    await api.restarted("fast", secret)
+
+    secrets = {name: await edit(api, name, 3) for name in ("fast", "nfs-a")}
+    for name, secret in secrets.items():
+        await api.until(BACKEND, name, holds("ConfigProjected"), limit=20)
+        await api.restarted(name, secret)
+
+    stuck = stuck_moves(volumes)
+    assert by_ceph in stuck
+    assert by_cinder in stuck
+
+    show, define = blocks(GUIDE, "1. Check that the move is dead", "shell")
+    cancel, remove = blocks(GUIDE, "2. Remove the partial copy", "shell")
+    [reset] = blocks(GUIDE, "3. Reset the volume", "shell")
+    assert "migrating" in shell(volumes, show, VOLUME=by_ceph).stdout
+    assert f"target:{by_cinder}" in shell(volumes, show, VOLUME=copy.removeprefix("volume-")).stdout
+
+    shell(volumes, define + cancel + reset, VOLUME=by_cinder, COPY=copy.removeprefix("volume-"))
+    place = {"IMAGE": f"volume-{by_ceph}", "SOURCE": "fast", "DESTINATION": "slow"}
+    poll(lambda: shell(volumes, remove, check=False, **place).returncode == 0, what="no watcher is left", limit=40)
+    shell(volumes, define + reset, VOLUME=by_ceph)
+    poll(lambda: copy not in files(volumes), what="the copy is deleted", limit=30)
+
+    for id, digest in zip((by_ceph, by_cinder), data, strict=True):
+        throttle(volumes, id, 0)
+        assert (volumes.move(id, "slow"), volumes.digest(id)) == ("slow", digest)
+    assert stuck_moves(volumes) == "[]"
+
+
+async def test_backend_is_drained_and_detached(volumes, api):
+    openstack = volumes.deployment.openstack
+    openstack("volume", "service", "set", "--disable", "cinder@rbd-a", "cinder-volume")
+    openstack("volume", "create", "--size", "1", "--type", "rbd-a", "refused")
+    openstack.wait("volume", "show", "refused", status="error", limit=20)
+
+    openstack("volume", "service", "set", "--enable", "cinder@rbd-a", "cinder-volume")
+    data = volumes.create("drained", "rbd-a")
+
+    [listed] = shell(volumes, blocks(GUIDE, "1. Drain it")[0]).stdout.splitlines()
+    assert volumes.move(listed.split()[0], "slow") == "slow"
+    await api.until(BACKEND, "rbd-a", lambda obj: obj["status"]["volumeService"].get("volumes") == 0, limit=60)
+
+    deleted = shell(volumes, blocks(GUIDE, "2. Delete it")[0])
+    assert "has no volumes" in deleted.stderr
+    assert "cinder@rbd-a" not in deleted.stdout
+    assert (volumes.digest("drained"), volumes.deployment.ceph.images("rbd-a")) == (data, [])
+
+
+def test_deleting_a_source_and_its_clone_frees_both(volumes):
+    openstack = volumes.deployment.openstack
+    source = openstack.json("volume", "create", "--size", "1", "--type", "slow", "source")["id"]
+    openstack.wait("volume", "show", source)
+    openstack("volume", "create", "--source", source, "clone")
+    openstack.wait("volume", "show", "clone")
+
+    openstack("volume", "delete", source, "clone")
+    poll(lambda: source not in str(volumes.deployment.ceph.images("slow")), what="the source is freed", limit=30)
+
+
+def test_guide_removes_a_leftover_only_without_clones(volumes):
+    ceph = volumes.deployment.ceph
+    [remove] = blocks(GUIDE, "Remove leftover images", "shell")
+    image = "slow/volume-old.deleted"
+    snapshot = f"{image}@volume-new.clone_snap"
+    ceph.run("rbd", "create", "--size", "4M", image)
+    ceph.run("rbd", "snap", "create", snapshot)
+    ceph.run("rbd", "snap", "protect", snapshot)
+    ceph.run("rbd", "clone", snapshot, "slow/volume-new")
+
+    assert "keeping" in shell(volumes, remove, IMAGE=image).stdout
+
+    ceph.run("rbd", "rm", "slow/volume-new")
+    shell(volumes, remove, IMAGE=image)
+    assert "volume-old.deleted" not in ceph.images("slow")
+
+
+async def test_mistyped_pool_is_held_and_reverted_without_a_warning(volumes, api):
+    def set_pool(name):
+        patch = json.dumps({"spec": {"rbd": {"pool": name}}})
+        return shell(volumes, 'moorage patch CinderBackend slow -n openstack -p "$PATCH"', PATCH=patch).stderr
+
+    pods = await api.volume_pods("slow")
+    assert "spec.rbd.pool" in set_pool("typo")
+    await api.until(BACKEND, "slow", holds("ConfigProjected", "False", "StorageHeldBack"), limit=60)
+
+    assert "spec.rbd.pool" not in set_pool("slow")
+    await api.until(BACKEND, "slow", holds("Ready"), limit=30)
+    assert (await api.volume_pods("slow"), await api.events("VolumesStranded")) == (pods, [])
+
+
+def test_catalog_has_the_legacy_type_too(volumes):
+    catalog = volumes.deployment.openstack.json("catalog", "list")
+    urls = {item["Type"]: {(at["interface"], at["url"]) for at in item["Endpoints"]} for item in catalog}
+    assert urls["volumev3"] == urls["block-storage"]
