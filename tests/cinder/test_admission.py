@@ -136,3 +136,26 @@ def test_the_catalog_knows_backend_options_and_sections():
     assert set(names.split()) <= catalog.reserved_sections()
     cinder = SERVICE.kind.parse(complete(SERVICE, case_named("cinder-service", "config-misspelt")["object"]))
     assert catalog.unknown_options(cinder) == ("[DEFAULT] default_volum_type",)
+
+
+@pytest.mark.parametrize(
+    "status",
+    [
+        {"installedRelease": "2026.2"},
+        {"installedRelease": "2026.1", "targetRelease": "2026.2", "upgradePhase": "Migrating"},
+    ],
+)
+def test_a_late_way_back_needs_the_annotation(status):
+    case = case_named("cinder-service", "downgrade")
+    for name, release, tag in (("old", "2026.2", "29.0.0"), ("object", "2026.1", "28.0.0")):
+        case[name]["spec"] |= {"openStackRelease": release, "image": {"repository": "moorage/cinder", "tag": tag}}
+
+    def findings():
+        return lint([("", 1, case["object"])], [case["old"] | {"status": status}], SYSTEM.admissions).findings
+
+    [refusal] = findings()
+    assert (refusal.severity, refusal.path) == ("error", "spec.openStackRelease")
+    assert "force-image-tag=28.0.0" in refusal.message
+
+    case["object"]["metadata"]["annotations"] = {"moorage.internal/force-image-tag": "28.0.0"}
+    assert not findings()

@@ -1,3 +1,0 @@
-refusedBy: ''
-errors: []
-warnings: []
