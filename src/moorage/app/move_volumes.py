@@ -91,7 +91,7 @@ class Move:
         target = backends.get(self.backend)
         if target is None:
             problem = f"namespace {namespace} has no CinderBackend {printable(self.backend)}"
-            raise RefusedError("--to-backend", problem, "Attach the storage that holds the volumes first")
+            raise RefusedError("--to-backend", problem, "Check --namespace, or attach the storage of the volumes first")
 
         # While an edit is pending, the Job would look at storage that the backend is about to leave.
         is_up = state_of(target).ready and value_at(target, "status", "volumeService", "ready")

@@ -67,6 +67,15 @@ def test_a_list_of_one_project_is_not_taken_for_the_cloud(fake, cinder):
     assert cinder("explain-volume", volume_id(1))[1]["result"] == "not-checked"
 
 
+def test_recent_operations_are_named_as_unjudged(fake, cinder):
+    fake.changed[1] = {"status": "deleting"}
+
+    status, report = cinder("audit", "--stuck-after", "48h")
+
+    assert (status, report["findings"]) == (0, [])
+    assert "unfinished operations" in [gap["object"] for gap in report["notSeen"]]
+
+
 def test_other_drivers_are_not_compared(cinder):
     _, report = cinder("audit", "--compare-storage")
 

@@ -7,6 +7,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
+from moorage.core.durations import format_age
 from moorage.core.errors import InputError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
@@ -68,7 +69,7 @@ def explain_volume(collector: Collector, name_or_id: str) -> Explanation:
 
     subject = f"{volume.label}: {volume.status}, {volume.size} GiB, type {item['volume_type']}"
     explanation = Explanation(f"{subject}, on {volume.pool}" if volume.pool else subject, snapshot.gaps)
-    explanation.if_sound = _conclusion(volume)
+    explanation.if_sound = _conclusion(snapshot, volume)
     with collector.reading("messages"):
         explanation.messages = _messages(collector, volume)
 
@@ -133,10 +134,15 @@ def _size_limits(volume_type: VolumeType, size: int) -> list[Cause]:
     return found
 
 
-def _conclusion(volume: Volume) -> str:
+def _conclusion(snapshot: Snapshot, volume: Volume) -> str:
     if volume.is_settled:
         return "The volume has no fault, and its backend is up."
-    return f"Its operation has been running since {format_timestamp(volume.updated_at)}, and no service is down."
+
+    age = format_age((snapshot.now - volume.updated_at).total_seconds())
+    return (
+        f"It has been {volume.status} for {age}, and its backend is up. Cinder does not show whether the operation"
+        " still runs. If the service has restarted since, lower --stuck-after to see the repair."
+    )
 
 
 def _cause(finding: Finding) -> Cause:

@@ -9,6 +9,10 @@ from moorage.openstack.audit.findings import Kind
 
 _MAINTENANCE: Final = "in the guide to Cinder maintenance"
 _REMOVE_SERVICE: Final = "If it is gone for good and has no volumes, run `cinder-manage service remove BINARY HOST`"
+_TYPE_IN_USE: Final = (
+    "Cinder changes only a type without volumes, so first delete its failed ones, and retype the others"
+)
+_RESET: Final = "run `openstack volume set --state available ID` (in-use if it is attached), and repeat the operation"
 _ADD_CAPACITY: Final = "Add storage or raise the pool's quota"
 
 KINDS: Final[Mapping[str, Kind]] = {
@@ -32,7 +36,7 @@ KINDS: Final[Mapping[str, Kind]] = {
     "volumes-stranded": Kind(
         "broken",
         "Attach that backend again. If its host was renamed, run `moorage cinder move-volumes --from-host HOST"
-        " --to-backend NAME`, or `cinder-manage volume update_host` where Moorage does not run Cinder",
+        " --to-backend NAME -n NAMESPACE`, or `cinder-manage volume update_host` where Moorage does not run Cinder",
     ),
     "pool-full": Kind("broken", f"{_ADD_CAPACITY}. Do that first, because deletions can fail on full storage"),
     "pool-oversubscribed": Kind(
@@ -40,12 +44,14 @@ KINDS: Final[Mapping[str, Kind]] = {
     ),
     "default-type-missing": Kind("broken", "Create the type that [DEFAULT] default_volume_type names, or correct that"),
     "type-backend-unknown": Kind(
-        "broken", "Run `openstack volume type set --property volume_backend_name=NAME TYPE`, or attach that backend"
+        "broken",
+        "Attach that backend, or run `openstack volume type set --property volume_backend_name=NAME TYPE`."
+        f" {_TYPE_IN_USE}",
     ),
     "type-spec-unmatched": Kind(
         "broken",
         "Correct the extra spec with `openstack volume type set`, or unset it. The scheduler ignores a key with a"
-        " prefix of your own, such as site:tier",
+        f" prefix of your own, such as site:tier. {_TYPE_IN_USE}",
     ),
     "type-backend-unavailable": Kind("broken", "Repair, enable or attach a backend for the type, or retire the type"),
     "type-without-capacity": Kind("broken", "Make room in one of these pools, or add a backend for the type"),
@@ -55,12 +61,12 @@ KINDS: Final[Mapping[str, Kind]] = {
     "volume-stuck": Kind(
         "broken",
         "Search the service's log for the ID. Once the operation has stopped and you have checked the volume's size and"
-        " attachments, run `openstack volume set --state STATE ID`, and repeat the operation",
+        f" attachments, {_RESET}",
     ),
     "volume-error": Kind(
         "broken",
         "Search the service's log for the ID, and fix the cause. Delete a volume whose creation failed. For others,"
-        " check the size and attachments, run `openstack volume set --state STATE ID`, and repeat the operation",
+        f" check the size and attachments, {_RESET}",
     ),
     "service-disabled": Kind(
         "verify", "Unless it is being drained, run `openstack volume service set --enable HOST BINARY`"

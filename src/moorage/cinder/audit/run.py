@@ -39,6 +39,9 @@ def audit(collector: Collector, *, with_storage: bool = False) -> Report:
         findings += found
         results[name] = _result(found, [gap for gap in snapshot.gaps if gap.object in needs], clean)
 
+    reported = {finding.object for finding in findings}
+    recent = [volume for volume in snapshot.unsettled if volume.label not in reported]
+
     if with_storage:
         found = [] if snapshot.gaps else compare_storage(collector)
         findings += found
@@ -47,6 +50,10 @@ def audit(collector: Collector, *, with_storage: bool = False) -> Report:
         snapshot.gaps.append(Gap("skipped", "storage", "add --compare-storage to find wrong sizes and missing images"))
 
     gaps = [*snapshot.gaps, OUTSIDE_API]
+    if recent:
+        reason = f"{len(recent)} are younger than --stuck-after, and the API does not show whether they still run"
+        gaps.append(Gap("outside-api", "unfinished operations", reason))
+
     return Report(collector.api.url, checks.by_severity(findings), gaps, collector.api.requests, results)
 
 
