@@ -1,10 +1,22 @@
-"""Client addresses behind proxies."""
+"""The limiter's memory, and client addresses behind proxies."""
 
 from ipaddress import ip_network
 
 import pytest
 
-from moorage.delegation.ratelimit import client_network
+from moorage.delegation import ratelimit
+from moorage.delegation.ratelimit import Limit, RateLimiter, client_network
+
+
+def test_only_the_newest_buckets_are_kept(monkeypatch):
+    monkeypatch.setattr(ratelimit, "MAX_BUCKETS", 3)
+    limiter = RateLimiter()
+    limit = Limit(burst=2, per_minute=1)
+
+    for key in range(10):
+        limiter.charge(key, limit)
+
+    assert [key for key in range(10) if limiter.check(key, limit) < limit.burst] == [7, 8, 9]
 
 
 @pytest.mark.parametrize(

@@ -88,9 +88,10 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
                 stack, internal, "interface_internal", config.interface_internal.tcp_address, internal_tls.context
             )
         options = config.interface_public
-        limits = AnonymousLimits(options.max_anonymous_keystone_requests, config.keystone.timeout)
+        sockets = _socket_limit(options)
+        limits = AnonymousLimits(options.max_anonymous_keystone_requests, config.keystone.timeout, sockets)
         public = create_api(ctx, Listener(config.oauth2.public_endpoint, anonymous=limits))
-        await _listen(stack, public, "interface_public", options.tcp_address, public_tls, _socket_limit(options))
+        await _listen(stack, public, "interface_public", options.tcp_address, public_tls, sockets)
         if config.interface_metrics.tcp_address:
             await _listen(
                 stack, create_monitoring(ctx), "interface_metrics", config.interface_metrics.tcp_address, None

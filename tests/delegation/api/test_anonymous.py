@@ -2,7 +2,8 @@
 
 import asyncio
 import contextlib
-from unittest.mock import Mock, patch
+from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from tests.delegation.harness import running_service
@@ -55,32 +56,34 @@ async def test_junk_tokens_get_two_keystone_calls_and_delay_no_known_caller(tmp_
         assert {response.status for response in await flood} == {401}
 
 
-async def test_forged_workload_logins_are_paced_and_valid_ones_are_not(tmp_path):
-    alice = static_user("alice")
+async def test_refusals_wait_and_leave_room_for_valid_logins(tmp_path, monkeypatch):
+    release = asyncio.Event()
+    delays = []
+
+    async def sleep(seconds):
+        if seconds:
+            delays.append(seconds)
+            await release.wait()
+
+    monkeypatch.setattr(anonymous, "asyncio", SimpleNamespace(**vars(asyncio) | {"sleep": sleep}))
     cluster = workloads.Issuer()
     forger = workloads.Issuer(kid=cluster.kid)
+    sections = {"workloads": workloads.CEILING, "interface_public": {"max_connections": 10}}
 
-    async with started(tmp_path, workloads=workloads.CEILING) as (service, _):
-        await workloads.grant(service, alice, cluster.grantee())
+    async with started(tmp_path, **sections) as (service, _):
+        await workloads.grant(service, static_user("alice"), cluster.grantee())
+        forgeries = [asyncio.ensure_future(workloads.log_in(service, "alice", forger)) for _ in range(8)]
+        await reaches(lambda: len(delays), 8)
 
-        with patch.object(AnonymousLimits, "workload_refused", autospec=True) as refused:
-            assert (await workloads.log_in(service, alice.project_id, cluster)).status == 201
-            assert refused.call_count == 0
-            assert (await workloads.log_in(service, alice.project_id, forger)).status == 401
-            assert refused.call_count == 1
+        assert (await workloads.log_in(service, "alice", forger)).status == 401
+        assert (await workloads.log_in(service, "alice", cluster)).status == 201
+        assert not any(forgery.done() for forgery in forgeries)
 
+        release.set()
+        assert {response.status for response in await asyncio.gather(*forgeries)} == {401}
+        await workloads.log_in(service, "alice", forger)
 
-async def test_a_workload_login_that_waits_too_long_is_asked_to_retry(tmp_path, monkeypatch):
-    monkeypatch.setattr(anonymous, "_WORKLOAD_PAUSE", 2)
-    alice = static_user("alice")
-    cluster = workloads.Issuer()
-
-    async with started(tmp_path, workloads=workloads.CEILING, keystone={"timeout": 0.2}) as (service, _):
-        await workloads.grant(service, alice, cluster.grantee())
-        assert (await workloads.log_in(service, alice.project_id, workloads.Issuer())).status == 401
-
-        assert (await workloads.log_in(service, alice.project_id, cluster)).status == 429
-        assert (await workloads.log_in(service, alice.project_id, cluster)).status == 201
+    assert delays == [0.02 * waiting for waiting in (1, 2, 3, 4, 5, 6, 7, 8, 1)]
 
 
 async def test_a_caller_that_gets_no_slot_is_asked_to_retry(tmp_path):
@@ -94,7 +97,7 @@ async def test_a_caller_that_gets_no_slot_is_asked_to_retry(tmp_path):
 
 
 async def test_a_credit_lets_one_request_of_one_connection_skip_the_queue():
-    limits, credited, other, order = AnonymousLimits(1, 1), Mock(), Mock(), []
+    limits, credited, other, order = AnonymousLimits(1, 1, 1), Mock(), Mock(), []
 
     async def request(name, connection):
         await limits.wait_for_turn("", connection)

@@ -22,11 +22,11 @@ _REMEMBER_SECONDS: Final = 600
 _PAUSE_FACTOR: Final = 4
 """After a refusal, a slot rests for this many times the call's duration, so junk gets a fifth of its capacity."""
 _MAX_PAUSE: Final = 2.0
-_WORKLOAD_PAUSE: Final = 0.02
-"""Seconds by which a refused workload login delays the next one.
-
-That is several times the cost of the worst forgery.
-"""
+_REFUSAL_DELAY: Final = 0.02
+"""Seconds of delay for each waiting refusal. That is several times the cost of the worst forgery."""
+_MAX_REFUSAL_DELAY: Final = 5.0
+_DELAYED_SHARE: Final = 0.8
+"""The share of the listener's connections that delayed refusals may occupy."""
 
 
 @dataclass(slots=True)
@@ -39,12 +39,12 @@ class Attempt:
 class AnonymousLimits:
     """Queues for anonymous requests, and the tokens that skip them. Skipping a queue authenticates nothing."""
 
-    def __init__(self, keystone_calls: int, timeout: float) -> None:
+    def __init__(self, keystone_calls: int, timeout: float, connections: int) -> None:
         self._slots = asyncio.Semaphore(keystone_calls)
         self._timeout = timeout
         self._turn = asyncio.Lock()
-        self._workload_turn = asyncio.Lock()
-        self._workload_pause = 0.0
+        self._delayed = 0
+        self._max_delayed = int(connections * _DELAYED_SHARE)
         self._valid_until: OrderedDict[bytes, float] = OrderedDict()
         self._credited: WeakSet[asyncio.BaseProtocol] = WeakSet()
 
@@ -75,21 +75,20 @@ class AnonymousLimits:
             async with self._turn:
                 await asyncio.sleep(0)
 
-    async def wait_for_workload_login(self) -> None:
-        """Serve the pauses of earlier refusals. Raise a 429 error if that takes too long.
+    async def delay_refusal(self) -> None:
+        """Hold back the response to a refused workload login, which slows down its sender and no valid login.
 
         A forged token never reaches Keystone, so `keystone_call` does not limit the signature checks that it causes.
+        Nothing is kept per workload, because anyone can send a login in any workload's name.
         """
-        try:
-            async with asyncio.timeout(self._timeout), self._workload_turn:
-                pause = self._workload_pause
-                self._workload_pause = 0.0
-                await asyncio.sleep(pause)
-        except TimeoutError:
-            raise _too_many_requests() from None
+        if self._delayed >= self._max_delayed:
+            return
 
-    def workload_refused(self) -> None:
-        self._workload_pause = min(self._workload_pause + _WORKLOAD_PAUSE, _MAX_PAUSE)
+        self._delayed += 1
+        try:
+            await asyncio.sleep(min(self._delayed * _REFUSAL_DELAY, _MAX_REFUSAL_DELAY))
+        finally:
+            self._delayed -= 1
 
     @asynccontextmanager
     async def keystone_call(self, token: str) -> AsyncIterator[Attempt]:

@@ -45,16 +45,14 @@ async def log_in(ctx: Context, request: web.Request, body: Any) -> IssuedToken:
     limits = anonymous_limits(request)
     workload = None
     try:
-        if limits:
-            await limits.wait_for_workload_login()
         workload, secret = _read_login(body)
         token = await login.log_in(ctx, workload, secret)
     except ApiError as error:
         metrics.WORKLOAD_LOGINS.labels(error.code).inc()
         if error.status == 401:
             _log_refusal(ctx, workload, error)
-            if limits:
-                limits.workload_refused()
+        if limits and error.status < 500:
+            await limits.delay_refusal()
         raise
 
     metrics.WORKLOAD_LOGINS.labels("ok").inc()

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from moorage.delegation import metrics
 from moorage.delegation.audit.events import Event
 from moorage.delegation.clients.authentication import use_assertion
 from moorage.delegation.config import DEFAULT_WORKLOAD_TOKEN_LIFETIME
@@ -27,6 +26,8 @@ from .models import WorkloadGrantee, WorkloadId
 from .rules import is_svid_subject, svid_issuer
 from .tokens import WorkloadToken, parse_token
 
+_PROJECT_REFUSAL_LIMIT: Final = Limit(5 * REFUSAL_LIMIT.burst, 5 * REFUSAL_LIMIT.per_minute)
+"""Audited refusals of all workloads of a project, whose members can add workloads at will."""
 _REFUSAL: Final = (
     "the workload's token was refused. A grant of this workload must have its issuer, subject, claims and key."
     " Its only audience must be the workload's URL, and it must be unexpired and not live longer than the cloud allows"
@@ -44,7 +45,7 @@ class TokenRefused(ApiError):
 async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken:
     """Raise a 401 error for a refusal.
 
-    Nothing is stored or charged to the project for a token that no grant accepts.
+    Nothing is stored or charged for a token that no grant accepts. The project is charged only for authorized logins.
     """
     if not ctx.config.workloads.enabled:
         raise TokenRefused("grants to workloads are turned off")
@@ -60,7 +61,7 @@ async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken
 
     try:
         assertion = await _check_validity(ctx, workload, token)
-        _charge(ctx, workload)
+        _admit(ctx, workload, grants)
         if assertion:
             await use_assertion(ctx, assertion, _caller(workload), None)
         return await _redeem_oldest(ctx, workload, grants, token)
@@ -122,10 +123,23 @@ async def _check_validity(ctx: Context, workload: WorkloadId, token: WorkloadTok
     return None
 
 
-def _charge(ctx: Context, workload: WorkloadId) -> None:
+def _admit(ctx: Context, workload: WorkloadId, grants: Sequence[Grant]) -> None:
+    """Limit the reads from Keystone, which a login costs even if it is then refused.
+
+    The attempt is charged to its grants, because a former member's cluster can share its name with a working one.
+    """
+    limit = _login_limit(ctx)
+    ctx.limiter.check(_project_bucket(workload), limit)
+    ctx.limiter.charge(("workload attempts", *(grant.id for grant in grants)), limit)
+
+
+def _login_limit(ctx: Context) -> Limit:
     options = ctx.config.workloads
-    limit = Limit(options.login_rate_limit_burst_size, options.login_rate_limit_replenish_per_minute)
-    ctx.limiter.charge(("workloads", workload.project_id), limit)
+    return Limit(options.login_rate_limit_burst_size, options.login_rate_limit_replenish_per_minute)
+
+
+def _project_bucket(workload: WorkloadId) -> tuple[str, str]:
+    return "workloads", workload.project_id
 
 
 async def _redeem_oldest(
@@ -138,9 +152,10 @@ async def _redeem_oldest(
         try:
             authorization = await authorize_grant(ctx, grant, actor, (), RedemptionRequest(grant.id))
             authorization = replace(authorization, evidence=_evidence(grant, token))
+            ctx.limiter.charge(_project_bucket(workload), _login_limit(ctx))
             return await issue_for_grant(ctx, grant.id, authorization, _caller(workload))
         except ApiError as error:
-            if error.status >= 500:
+            if error.status >= 500 or error.status == 429:
                 raise  # the grant may well be usable, and another one would change the workload's user
             refusals.append(f"{grant.id}: {error}")
 
@@ -158,10 +173,10 @@ def _evidence(grant: Grant, token: WorkloadToken) -> dict[str, object]:
 
 def _audit_refusal(ctx: Context, workload: WorkloadId, grant: Grant, token: WorkloadToken, error: ApiError) -> None:
     try:
-        ctx.limiter.charge(("workload refusal", workload.project_id), REFUSAL_LIMIT)
+        ctx.limiter.charge(("workload refusal", str(workload)), REFUSAL_LIMIT)
+        ctx.limiter.charge(("project refusal", workload.project_id), _PROJECT_REFUSAL_LIMIT)
     except ApiError:
-        metrics.REFUSALS_NOT_AUDITED.inc()
-        return
+        return  # WORKLOAD_LOGINS counts it. A tenant's retries are no reason to alert the operator
 
     message = error.reason if isinstance(error, TokenRefused) else str(error)
     details = grant.audit_details() | _evidence(grant, token) | {"message": message}
