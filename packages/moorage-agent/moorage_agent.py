@@ -21,6 +21,7 @@ import logging
 import os
 import re
 import secrets
+import shlex
 import signal
 import socket
 import socketserver
@@ -50,7 +51,12 @@ MAX_RESPONSE_SIZE = 1024 * 1024
 MAX_CONNECTIONS = 16
 REQUEST_TIMEOUT = 10
 PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks
-UPSTREAM_TIMEOUT = 60
+UPSTREAM_TIMEOUT = 20
+
+RETRY_SECONDS = 40  # with one more attempt, this fits the minute after which clients commonly give up
+FIRST_RETRY_DELAY = 0.25
+MAX_RETRY_DELAY = 4
+TEMPORARY_STATUSES = (408, 429, 500, 502, 503, 504)
 
 # The service's rules. The agent uses them only to explain a refusal.
 CLOCK_SKEW = 60
@@ -75,6 +81,14 @@ class AgentError(Exception):
         self.status = status
 
 
+class TemporaryError(AgentError):
+    """A failure that a later attempt may not meet."""
+
+    def __init__(self, message: str, retry_after: int = 0) -> None:
+        super().__init__(message)
+        self.retry_after = retry_after
+
+
 # Outgoing requests
 
 
@@ -93,13 +107,57 @@ class Response(NamedTuple):
     def message(self) -> str:
         return str(lookup(parse_json(self.body), "error", "message") or "the response gives no reason")
 
+    @property
+    def retry_after(self) -> int:
+        seconds = self.headers.get("Retry-After", "")
+        return int(seconds) if re.fullmatch(r"[0-9]{1,9}", seconds) else 0
+
+
+class Backoff:
+    """Growing pauses before a deadline. They vary, so that the agents of a cluster do not all return at once."""
+
+    def __init__(self, seconds: int) -> None:
+        self._deadline = time.monotonic() + seconds
+        self._delay = FIRST_RETRY_DELAY
+
+    def wait(self, cause: str, at_least: int) -> bool:
+        """Return False, without waiting, if there is no time for another attempt."""
+        remaining = self._deadline - time.monotonic()
+        if at_least >= remaining:
+            return False
+
+        pause = min(at_least + self._delay * secrets.SystemRandom().uniform(0.5, 1), remaining)
+        self._delay = min(2 * self._delay, MAX_RETRY_DELAY)
+
+        log.warning("%s. Retrying in %.1f seconds", cause, pause)
+        time.sleep(pause)
+        return True
+
+
+def with_retries(attempt: Callable[[], Response], seconds: int) -> Response:
+    """Repeat after temporary failures, because OpenTofu and Cinder CSI give up at their first failed login."""
+    backoff = Backoff(seconds)
+    while True:
+        try:
+            response = attempt()
+        except TemporaryError as error:
+            if backoff.wait(str(error), error.retry_after):
+                continue
+            raise
+
+        if response.status not in TEMPORARY_STATUSES:
+            return response
+        if not backoff.wait(f"the cloud responded with status {response.status}", response.retry_after):
+            return response
+
 
 class Upstream:
     """Sends requests to one server. It verifies certificates, honors `https_proxy` and follows no redirect."""
 
-    def __init__(self, url: str, setting: str, ca_file: str | None = None) -> None:
+    def __init__(self, url: str, setting: str, ca_setting: str, ca_file: str | None = None) -> None:
         parts = split_url(url, setting)
         self.host = parts.netloc
+        self._ca_setting = ca_setting
 
         # Unlike `build_opener`, this adds no handler for redirects, and returns error responses.
         self._opener = urllib.request.OpenerDirector()
@@ -116,15 +174,30 @@ class Upstream:
             with self._opener.open(request, timeout=UPSTREAM_TIMEOUT) as response:
                 content = response.read(MAX_RESPONSE_SIZE + 1)
         except (OSError, ValueError, http.client.HTTPException) as error:
-            raise AgentError(f"cannot reach {self.host}: {describe_failure(error)}") from None
+            raise self._failure(error) from None
 
         if 300 <= response.status < 400:
             raise AgentError(f"{self.host} responded with a redirect, which the agent does not follow", 502)
         if len(content) > MAX_RESPONSE_SIZE:
             raise AgentError(f"{self.host} responded with more than {MAX_RESPONSE_SIZE} bytes", 502)
+        if response.length:
+            raise TemporaryError(f"{self.host} closed the connection before the end of its response")
 
         relayed = {name: response.headers[name] for name in RELAYED_HEADERS if name in response.headers}
         return Response(response.status, content, relayed)
+
+    def _failure(self, error: Exception) -> AgentError:
+        cause = error.reason if isinstance(error, urllib.error.URLError) else error
+        prefix = f"cannot reach {self.host}"
+
+        if isinstance(cause, ssl.SSLCertVerificationError):
+            fix = f"For a private CA, set {self._ca_setting}"
+            return AgentError(f"{prefix}: its certificate is not trusted ({cause.verify_message}). {fix}")
+        if isinstance(cause, (OSError, http.client.IncompleteRead)):
+            return TemporaryError(f"{prefix}: {cause}")
+
+        # Other errors can quote a header or a proxy's password.
+        return AgentError(f"{prefix}: {type(cause).__name__}")
 
 
 def split_url(url: str, setting: str) -> urllib.parse.SplitResult:
@@ -148,14 +221,6 @@ def tls_context(ca_file: str | None) -> ssl.SSLContext:
     context.verify_flags |= PARTIAL_CHAIN
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context
-
-
-def describe_failure(error: Exception) -> str:
-    cause = error.reason if isinstance(error, urllib.error.URLError) else error
-    if isinstance(cause, ssl.SSLCertVerificationError):
-        return f"its certificate is not trusted ({cause.verify_message}). For a cloud's private CA, set OS_CACERT"
-    # Other errors can quote a header or a proxy's password.
-    return str(cause) if isinstance(cause, OSError) else type(cause).__name__
 
 
 def parse_json(content: bytes) -> Any:
@@ -193,16 +258,20 @@ def github_source(audience: str) -> Callable[[], str]:
     if not url or not bearer:
         raise AgentError("--github: this job cannot request a token. Add `id-token: write` to its `permissions`")
 
-    github = Upstream(url, "ACTIONS_ID_TOKEN_REQUEST_URL")
+    github = Upstream(url, "ACTIONS_ID_TOKEN_REQUEST_URL", "SSL_CERT_FILE")
     query = urllib.parse.urlencode({"audience": audience})
     token_url = f"{url}{'&' if '?' in url else '?'}{query}"
 
     def request() -> str:
         response = github.send(token_url, {"Authorization": f"Bearer {bearer}"})
         token = lookup(parse_json(response.body), "value")
-        if response.status != 200 or not isinstance(token, str):
-            raise AgentError(f"--github: {github.host} responded with status {response.status} and no token")
-        return token
+        if response.status == 200 and isinstance(token, str):
+            return token
+
+        message = f"--github: {github.host} responded with status {response.status} and no token"
+        if response.status in TEMPORARY_STATUSES:
+            raise TemporaryError(message, response.retry_after)
+        raise AgentError(message)
 
     return request
 
@@ -253,7 +322,9 @@ def explain_refusal(claims: dict[str, Any], name: str, now: float) -> str:
 class Workload:
     """Logs in at the delegation service."""
 
-    def __init__(self, url: str, token_file: Path | None, ca_file: str | None) -> None:
+    def __init__(
+        self, url: str, token_file: Path | None, ca_file: str | None, retry_seconds: int = RETRY_SECONDS
+    ) -> None:
         """Without a token file, tokens come from GitHub."""
         parts = re.fullmatch(r"([^?#]+)/v4/workloads/([\w.-]+)/([\w-]+)", url, re.ASCII)
         if not parts:
@@ -263,7 +334,8 @@ class Workload:
         self.url = url
         self.credential_id = f"workload.{project_id}.{self.name}"
         self._tokens_url = endpoint + TOKENS_PATH
-        self._service = Upstream(endpoint, "URL", ca_file)
+        self._service = Upstream(endpoint, "URL", "OS_CACERT", ca_file)
+        self._retry_seconds = retry_seconds
         self._read_token = file_source(token_file) if token_file else github_source(url)
 
     def current_token(self) -> tuple[str, dict[str, Any]]:
@@ -278,6 +350,9 @@ class Workload:
         return token.strip(), claims
 
     def log_in(self, query: str = "", scope: object = None) -> Response:
+        return with_retries(lambda: self._log_in_once(query, scope), self._retry_seconds)
+
+    def _log_in_once(self, query: str, scope: object) -> Response:
         token, claims = self.current_token()
         credential = {"id": self.credential_id, "secret": token}
         auth: dict[str, object] = {
@@ -295,7 +370,7 @@ class Workload:
 
     def validate(self, query: str, headers: dict[str, str]) -> Response:
         """gophercloud looks its token up where it logged in. The agent adds no credential of its own."""
-        return self._service.send(self._tokens_url + query, headers)
+        return with_retries(lambda: self._service.send(self._tokens_url + query, headers), self._retry_seconds)
 
 
 # The endpoint for clients
@@ -453,7 +528,7 @@ def run_sidecar(workload: Workload, directory: Path, port: int | None, ca_file: 
         # Clients read the file only once, so a restart must not change it.
         previous_port, secret = read_previous(clouds_file) or (0, secrets.token_hex(32))
         server = Server(workload, port or previous_port, secret)
-        write_clouds(clouds_file, server.settings, ca_file)
+        write_settings(clouds_file, server.settings, ca_file)
     except OSError as error:
         raise AgentError(f"--dir: must be a writable directory ({error})") from None
 
@@ -479,14 +554,23 @@ def read_previous(clouds_file: Path) -> tuple[int, str] | None:
     return int(address[1]), secret[0]
 
 
-def write_clouds(clouds_file: Path, settings: dict[str, str], ca_file: str | None) -> None:
+def write_settings(clouds_file: Path, settings: dict[str, str], ca_file: str | None) -> None:
     cloud = {"auth_type": AUTH_TYPE, "auth": settings}
+    variables = client_variables(settings)
     if ca_file:
         copy = clouds_file.with_name("workload-ca.pem")  # other containers see only this directory
         write_private(copy, Path(ca_file).read_bytes())
         cloud["cacert"] = str(copy)
+        variables["OS_CACERT"] = str(copy)
 
+    # For clients that read no clouds.yaml. It comes first, because a pod's startup probe waits for the other file.
+    script = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
+    write_private(clouds_file.with_name("workload-openrc.sh"), os.fsencode(script))
     write_private(clouds_file, json.dumps({"clouds": {CLOUD_NAME: cloud}}, indent=2).encode())  # JSON is valid YAML
+
+
+def client_variables(settings: dict[str, str]) -> dict[str, str]:
+    return {"OS_AUTH_TYPE": AUTH_TYPE, **{f"OS_{name.upper()}": value for name, value in settings.items()}}
 
 
 def write_private(path: Path, content: bytes) -> None:
@@ -526,7 +610,7 @@ def command_environment(settings: dict[str, str]) -> dict[str, str]:
         log.warning("the command does not get %s", ", ".join(dropped))
 
     environment = {name: value for name, value in os.environ.items() if name not in dropped}
-    environment.update({f"OS_{name.upper()}": value for name, value in settings.items()}, OS_AUTH_TYPE=AUTH_TYPE)
+    environment.update(client_variables(settings))
 
     # Python's clients would send even a login on loopback, with its secret, to a proxy.
     for name, other in (("no_proxy", "NO_PROXY"), ("NO_PROXY", "no_proxy")):
@@ -593,6 +677,13 @@ def parse_arguments(arguments: list[str]) -> argparse.Namespace:
     source.add_argument("--github", action="store_true", help="request a token from GitHub Actions for each login")
     parser.add_argument("--dir", type=Path, help=f"keep running, and write DIR/clouds.yaml with the cloud {CLOUD_NAME}")
     parser.add_argument("--port", type=int, metavar="N", help="default: the port in DIR/clouds.yaml, or a free one")
+    parser.add_argument(
+        "--retry-for",
+        type=int,
+        default=RETRY_SECONDS,
+        metavar="SECONDS",
+        help="retry a login this long during an outage (default: %(default)s)",
+    )
     parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
 
     end = arguments.index("--") if "--" in arguments else len(arguments)
@@ -603,6 +694,8 @@ def parse_arguments(arguments: list[str]) -> argparse.Namespace:
         parser.error("give either --dir DIR or -- COMMAND")
     if options.port is not None and not (options.dir and 0 <= options.port <= 65535):
         parser.error("--port: needs --dir, and a number up to 65535")
+    if not 0 <= options.retry_for <= 3600:
+        parser.error("--retry-for: must be between 0 and 3600 seconds")
     return options
 
 
@@ -613,7 +706,7 @@ def main() -> int:
     ca_file = os.environ.get("OS_CACERT") or None
 
     try:
-        workload = Workload(options.url, options.token_file, ca_file)
+        workload = Workload(options.url, options.token_file, ca_file, options.retry_for)
         if options.command:
             return run_command(workload, options.command)
         run_sidecar(workload, options.dir, options.port, ca_file)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from keystoneauth1 import loading, session
-from tests.agent.harness import Sidecar
+from tests.agent.harness import CLIENT, Sidecar, python
 from tests.real.ports import free_port
 
 
@@ -20,6 +20,16 @@ async def test_keystoneauth_logs_in_with_the_written_settings(sidecar):
 
     version = (await sidecar.request("GET", "/v3/"))["version"]
     assert version["links"] == [{"rel": "self", "href": f"http://127.0.0.1:{sidecar.port}/v3/"}]
+
+
+async def test_a_client_logs_in_with_the_written_variables(sidecar, run):
+    openrc = sidecar.clouds_file.with_name("workload-openrc.sh")
+    _, *client = python(f"{CLIENT}\nprint(log_in())")
+
+    result = await run(openrc, *client, command=("/bin/sh", "-c", '. "$0" && exec "$@"'))
+
+    assert result.output == "ada\n"
+    assert stat.S_IMODE(openrc.stat().st_mode) == 0o600
 
 
 async def test_each_login_reads_the_token_and_explains_a_refusal(sidecar, url, cluster, token_file):
@@ -129,7 +139,7 @@ async def test_only_a_pods_group_may_read_the_secret(start, url, token_file, tmp
     sidecar = await Sidecar.once_listening(await start(url, "--token-file", token_file, "--dir", directory), directory)
 
     assert stat.S_IMODE(sidecar.clouds_file.stat().st_mode) == file_mode
-    assert os.listdir(directory) == ["clouds.yaml"]
+    assert sorted(os.listdir(directory)) == ["clouds.yaml", "workload-openrc.sh"]
 
 
 async def test_a_foreign_or_exposed_file_is_neither_trusted_nor_replaced(sidecar, run, url, token_file):

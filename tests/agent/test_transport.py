@@ -21,6 +21,7 @@ async def recording(tls=None):
 
     async def handle(request):
         stub.requests.append(request.method)
+        stub.connection = request.transport
         return stub.respond()
 
     server = RawTestServer(handle, host="127.0.0.1")
@@ -80,9 +81,59 @@ async def test_redirects_and_large_responses_are_refused_and_a_rate_limit_is_rel
     cloud.respond = lambda: web.Response(status=201, body=b" " * (1024 * 1024 + 1))
     assert (await sidecar.log_in()).status == 502
 
-    cloud.respond = lambda: web.json_response({}, status=429, headers={"Retry-After": "7"})
+    cloud.respond = lambda: web.json_response({}, status=429, headers={"Retry-After": "70"})
     limited = await sidecar.log_in()
-    assert (limited.status, limited.headers["Retry-After"]) == (429, "7")
+    assert (limited.status, limited.headers["Retry-After"]) == (429, "70")
+
+
+@pytest.mark.slow
+async def test_temporary_failures_are_retried_and_refusals_are_not(cloud, start_sidecar):
+    sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
+    script = []
+
+    def respond():
+        step = script.pop(0)
+        if isinstance(step, int):
+            return web.json_response({}, status=step)
+
+        cloud.connection.write(step)
+        cloud.connection.close()
+        return web.Response()
+
+    cloud.respond = respond
+    for failure in (503, 429, b"", b"HTTP/1.1 201 Created\r\nContent-Length: 9\r\n\r\n{"):
+        script[:] = [failure, 201]
+        assert (await sidecar.log_in()).status == 201
+
+    script[:] = [502, 200]
+    assert (await sidecar.request("GET", headers={"X-Auth-Token": "a", "X-Subject-Token": "a"})).status == 200
+
+    script[:] = [401, 201]
+    assert (await sidecar.log_in()).status == 401
+
+
+@pytest.mark.slow
+async def test_retries_stop_at_the_deadline(cloud, run, token_file):
+    cloud.respond = lambda: web.Response(status=503)
+
+    result = await run(cloud.url, "--retry-for=1", "--token-file", token_file, *python(""), OS_CACERT=cloud.ca_file)
+
+    assert result.code == 125
+    assert "the login failed with status 503" in result.log
+    assert len(cloud.requests) <= 5
+
+
+@pytest.mark.slow
+async def test_github_is_retried_and_has_its_own_ca_setting(cloud, run, url, cluster):
+    github = cloud
+    github.respond = [web.json_response({"value": cluster.token(url)}), web.Response(status=503)].pop
+    job = {"ACTIONS_ID_TOKEN_REQUEST_URL": github.endpoint, "ACTIONS_ID_TOKEN_REQUEST_TOKEN": "request-token"}
+
+    untrusted = await run(url, "--github", *python(""), **job)
+    assert "set SSL_CERT_FILE" in untrusted.log
+    assert "Retrying" not in untrusted.log
+
+    assert (await run(url, "--github", *python(""), **job, SSL_CERT_FILE=github.ca_file)).code == 0
 
 
 async def test_a_proxy_gets_only_tunnels(cloud, run, cluster, token_file):
@@ -91,7 +142,7 @@ async def test_a_proxy_gets_only_tunnels(cloud, run, cluster, token_file):
         address = proxy.endpoint.replace("//", "//me:hunter2@")
         variables = {"https_proxy": address, "http_proxy": address, "OS_CACERT": cloud.ca_file}
 
-        blocked = await run(cloud.url, "--token-file", token_file, *python(""), **variables)
+        blocked = await run(cloud.url, "--retry-for=0", "--token-file", token_file, *python(""), **variables)
         exempt = await run(cloud.url, "--token-file", token_file, *python(""), **variables, no_proxy="127.0.0.1")
         token_file.write_text(cluster.token(plain.url))
         unencrypted = await run(plain.url, "--token-file", token_file, *python(""), **variables)
