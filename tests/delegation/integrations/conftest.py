@@ -4,7 +4,7 @@ import json
 import ssl
 import threading
 import time
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs
 
 import pytest
@@ -17,7 +17,11 @@ class Handler(BaseHTTPRequestHandler):
         form = parse_qs(self.rfile.read(int(self.headers.get("Content-Length", 0))).decode())
         self.server.requests.append((self.path, form))
         route = self.server.routes.get(self.path, (404, {}))
-        status, body, *headers = route() if callable(route) else route
+        response = route() if callable(route) else route
+        if response is None:
+            return
+
+        status, body, *headers = response
         payload = json.dumps(body).encode()
         self.send_response(status)
         for header in [("Content-Type", "application/json"), ("Content-Length", len(payload)), *headers]:
@@ -31,8 +35,8 @@ class Handler(BaseHTTPRequestHandler):
         pass
 
 
-class Peer(HTTPServer):
-    """`routes` maps a path to `(status, body, *headers)`, or to a function that returns that."""
+class Peer(ThreadingHTTPServer):
+    """`routes` maps a path to `(status, body, *headers)`, or to a function that returns that. None hangs up."""
 
     def __init__(self, folder):
         super().__init__(("127.0.0.1", 0), Handler)

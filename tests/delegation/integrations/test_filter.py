@@ -3,6 +3,7 @@
 import copy
 import functools
 import json
+import threading
 import time
 from datetime import UTC, datetime, timedelta
 
@@ -13,6 +14,8 @@ from joserfc.util import json_b64encode
 from keystonemiddleware.exceptions import ConfigurationError
 from oslo_config import cfg
 from tests.delegation.integrations.wsgi import protect
+from tests.real.certificates import Authority
+from tests.real.process import poll
 
 from moorage_auth.exceptions import TokenRejected
 from moorage_auth.middleware import filter_factory
@@ -178,6 +181,102 @@ def test_outage_is_retryable_and_spares_keystone_tokens(build, peer, delay):
     assert response.status_code == 503
     assert response.headers["Retry-After"] == "2"
     assert "delegation service" in response.json["error"]["message"]
+
+
+@pytest.fixture
+def hang(peer):
+    """Make paths hang, and return a function that repairs them and waits until the filter has noticed."""
+    released = threading.Event()
+
+    def hung():
+        released.wait()
+
+    def hang(*paths):
+        healthy = peer.routes
+        peer.routes = healthy | dict.fromkeys(paths, hung)
+
+        def repair():
+            peer.routes = healthy
+            released.set()
+            poll(lambda: probes() == 0, what="the probes have finished")
+
+        return repair
+
+    yield hang
+    released.set()
+
+
+def probes():
+    return sum(thread.name == "delegation-probe" for thread in threading.enumerate())
+
+
+@pytest.mark.slow
+def test_hung_service_is_waited_for_once(build, peer, frozen, hang, caplog):
+    call = build(http_connect_timeout="1")
+    repair = hang(JWKS, "/healthz")
+
+    for domain in "abab":
+        assert call(forge(domain=domain)).status_code == 503
+        frozen.shift(60)
+
+    assert caplog.text.count("read timeout=1") == 1
+    assert not peer.received("/v4/oauth2/b/jwks")
+    assert call("fernet").status_code == 200
+
+    repair()
+    assert [call(forge(domain=domain)).status_code for domain in "ab"] == [200, 200]
+
+
+@pytest.mark.slow
+def test_one_hung_request_does_not_block_the_others(build, frozen, hang, caplog):
+    call = build(delegation_timeout=1, http_connect_timeout=60)
+    repair = hang(JWKS)
+    assert call(forge()).status_code == 503
+    poll(lambda: probes() == 1, what="the service has responded to the ping")
+    frozen.shift(60)
+
+    assert [call(forge(domain=domain)).status_code for domain in "ab"] == [503, 200]
+    assert caplog.text.count("read timeout=1") == 1
+    repair()
+
+
+def test_expired_token_needs_no_request(build, peer):
+    assert build()(forge({"exp": int(time.time())})).status_code == 401
+    assert peer.requests == []
+
+
+@pytest.mark.parametrize(("options", "status"), [({}, 200), ({"http_request_max_retries": "0"}, 503)])
+def test_dropped_connection_is_retried(build, peer, options, status):
+    peer.routes[JWKS] = [peer.routes[JWKS], None].pop
+
+    assert build(**options)(forge()).status_code == status
+
+
+def test_lasting_outage_is_retried_only_at_its_start(build, peer, frozen):
+    call = build(http_request_max_retries=1)
+    peer.routes[JWKS] = None
+
+    for attempts in (2, 3, 4):
+        assert call(forge()).status_code == 503
+        assert len(peer.received(JWKS)) == attempts
+        frozen.shift(2)
+
+
+def test_auth_tokens_ca_is_added_to_the_default_ones(build, peer, tmp_path, monkeypatch):
+    other = tmp_path / "other.pem"
+    other.write_bytes(Authority().pem)
+
+    def status(delegation_cafile="", **options):
+        return build(delegation_cafile=delegation_cafile, http_request_max_retries=0, **options)(forge()).status_code
+
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(other))
+    assert status() == 200
+    assert status(delegation_cafile=str(other)) == 503
+    assert status(cafile=None, insecure=True) == 503
+
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", peer.ca)
+    assert status(cafile=str(other)) == 200
+    assert status(cafile=str(tmp_path / "missing.pem")) == 200
 
 
 def test_accepts_on_behalf_of_and_human_grantees(build):

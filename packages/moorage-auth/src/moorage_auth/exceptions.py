@@ -15,5 +15,9 @@ class Unavailable(exceptions.ServiceUnavailable):
     """The delegation service or the SVID is unavailable. A later attempt may succeed."""
 
 
+class Unreachable(Unavailable):
+    """A request got no complete response."""
+
+
 class TokenRejected(Exception):
     """A token failed validation. The message is meant for the log and never quotes the token."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 from dataclasses import dataclass
 from typing import Any
@@ -10,7 +11,7 @@ import requests
 from requests.adapters import HTTPAdapter
 from urllib3.util.ssl_ import create_urllib3_context
 
-from .exceptions import Unavailable
+from .exceptions import Unavailable, Unreachable
 
 Json = dict[str, Any]
 _PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks
@@ -29,6 +30,10 @@ class TlsAdapter(HTTPAdapter):
     urllib3's defaults for both depend on the Python version.
     """
 
+    def __init__(self, extra_ca: str | None = None) -> None:
+        super().__init__()
+        self._extra_ca = extra_ca
+
     def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
         # Some releases of requests keep the default CAs only in a shared context, which this replaces.
         authorities = requests.utils.DEFAULT_CA_BUNDLE_PATH if verify is True else verify
@@ -38,6 +43,12 @@ class TlsAdapter(HTTPAdapter):
         if hasattr(context, "verify_flags"):  # not if the host service has replaced `ssl` with pyOpenSSL
             context.verify_flags |= _PARTIAL_CHAIN
             context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+
+        if self._extra_ca and os.path.isdir(self._extra_ca):
+            context.load_verify_locations(capath=self._extra_ca)
+        elif self._extra_ca and os.path.isfile(self._extra_ca):
+            context.load_verify_locations(cafile=self._extra_ca)
+
         conn.conn_kw["ssl_context"] = context
 
 
@@ -52,6 +63,8 @@ class Transport:
     verify: str | bool = True
     cert: tuple[str, str] | None = None
     timeout: float = 10
+    extra_ca: str | None = None
+    """A file or directory of CAs that are trusted, if it exists, in addition to those of `verify`."""
 
     def request(
         self,
@@ -65,7 +78,7 @@ class Transport:
         """Return the status and JSON body of a definite response, or raise Unavailable."""
         url = self.endpoint.rstrip("/") + path
         session = requests.Session()
-        session.mount("https://", TlsAdapter())
+        session.mount("https://", TlsAdapter(self.extra_ca))
         try:
             response = session.request(
                 method,
@@ -79,7 +92,7 @@ class Transport:
                 allow_redirects=False,
             )
         except OSError as error:
-            raise Unavailable(f"Cannot reach {url}: {error}") from None
+            raise Unreachable(f"Cannot reach {url}: {error}") from None
         finally:
             session.close()
 

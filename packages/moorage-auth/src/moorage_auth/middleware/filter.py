@@ -14,11 +14,12 @@ from keystonemiddleware import auth_token
 from moorage_auth.exceptions import TokenRejected, Unavailable
 from moorage_auth.transport import Json, Transport
 
+from .breaker import CircuitBreaker, GuardedTransport
 from .cache import FAILURE_SECONDS
 from .catalogs import Catalogs
 from .claims import v3_token
 from .issuers import Issuers
-from .options import read_options
+from .options import DEFAULT_TIMEOUT, read_options
 from .resolver import Resolver
 from .validator import Validator
 
@@ -32,12 +33,7 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
     def __init__(self, app: object, conf: dict[str, Any]) -> None:
         super().__init__(app, conf)
         options = read_options(self._conf.oslo_conf_obj, conf)
-        transport = Transport(
-            options["endpoint"] or options["public_endpoint"],
-            verify=options["cafile"] or True,
-            cert=(options["certfile"], options["keyfile"]) if options["certfile"] else None,
-            timeout=options["timeout"],
-        )
+        transport = self._create_transport(options)
         own_type = self._conf.get("service_type")
         self._validator = Validator(
             Issuers(transport),
@@ -51,6 +47,18 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         self._resolver = Resolver(transport, options["resolver_cache_time"])
         self._resolve_grants = options["resolve_grants"]
         self._resolve_tokens = options["resolve_tokens"]
+
+    def _create_transport(self, options: dict[str, Any]) -> Transport:
+        """Fall back on `auth_token`'s options, except `insecure`: this connection supplies the signing keys."""
+        return GuardedTransport(
+            options["endpoint"] or options["public_endpoint"],
+            verify=options["cafile"] or True,
+            # Keystone's internal endpoint can have a private CA while the delegation service has a public one.
+            extra_ca=None if options["cafile"] else self._conf.get("cafile"),
+            cert=(options["certfile"], options["keyfile"]) if options["certfile"] else None,
+            timeout=options["timeout"] or self._conf.get("http_connect_timeout") or DEFAULT_TIMEOUT,
+            breaker=CircuitBreaker(retries=self._conf.get("http_request_max_retries") or 0),
+        )
 
     def process_request(self, request: webob.Request) -> webob.Response | None:
         for name in list(request.environ):

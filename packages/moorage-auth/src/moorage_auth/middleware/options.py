@@ -10,6 +10,7 @@ from oslo_config import cfg
 
 GROUP = "delegation_auth"
 PASTE_PREFIX = "delegation_"
+DEFAULT_TIMEOUT = 5
 OPTIONS: list[cfg.Opt] = [
     cfg.URIOpt(
         "public_endpoint", schemes=["https", "http"], help="The delegation service's public_endpoint. Required."
@@ -21,10 +22,14 @@ OPTIONS: list[cfg.Opt] = [
     cfg.ListOpt("domain_ids", default=[], help="Accept tokens of these domains only. Empty means all."),
     cfg.BoolOpt("require_project_domain_match", default=False, help="Reject projects outside the user's domain."),
     cfg.IntOpt("clock_skew", default=60, min=0, max=60, help="Seconds by which the issuer's clock may be ahead."),
-    cfg.StrOpt("cafile", help="CA certificates for the delegation service."),
+    cfg.StrOpt("cafile", help="CAs of the delegation service. Defaults to the public CAs and auth_token's cafile."),
     cfg.StrOpt("certfile", help="This service's X.509-SVID, for resolve_grants."),
     cfg.StrOpt("keyfile", help="Private key for certfile."),
-    cfg.IntOpt("timeout", default=5, min=1, help="Seconds allowed per request."),
+    cfg.IntOpt(
+        "timeout",
+        min=1,
+        help=f"Seconds allowed per request. Defaults to auth_token's http_connect_timeout, or {DEFAULT_TIMEOUT}.",
+    ),
     cfg.BoolOpt("resolve_grants", default=False, help="Check each token against its grant on the internal listener."),
     cfg.BoolOpt("resolve_tokens", default=False, help="Check live roles and revocation for each token."),
     cfg.IntOpt("resolver_cache_time", default=10, min=0, max=900, help="Seconds to cache a resolved grant or token."),

@@ -8,6 +8,7 @@ import time
 from collections.abc import Collection
 from dataclasses import dataclass
 from functools import lru_cache
+from typing import Any
 
 import jwt
 
@@ -40,16 +41,18 @@ class Validator:
         """Return the verified claims, or None for another issuer's token. Raises TokenRejected or Unavailable."""
         if (origin := self._origin(token)) is None:
             return None
-        domain_id, header = origin
+        domain_id, header, expiry = origin
         require(_DOMAIN_ID.fullmatch(domain_id), "iss: malformed domain ID")
         require(not self.domain_ids or domain_id in self.domain_ids, "iss: the domain is not in domain_ids")
         require(header.get("alg") == ALGORITHM, f"alg: must be {ALGORITHM}")
         require(header.get("typ") in ("at+jwt", "JWT"), "typ: must be at+jwt")
         require(isinstance(header.get("kid"), str), "kid: required")
         require("crit" not in header, "crit: not supported")
+        # An expired token needs no keys. As for Keystone's tokens, clock skew never extends a token's life.
+        require(type(expiry) is int, "exp: must be an integer")
+        require(allow_expired or time.time() < expiry, "exp: expired")
+
         claims = self._decode(token, domain_id, header["kid"])
-        # As for Keystone's tokens, clock skew never extends a token's life.
-        require(allow_expired or time.time() < claims["exp"], "exp: expired")
         check_claims(claims, domain_id)
         if self.require_project_domain_match:
             project_domain_id = claims["openstack_context"]["project_domain_id"]
@@ -57,11 +60,14 @@ class Validator:
         require(not self.issuers.is_revoked(domain_id, claims["jti"]), "jti: revoked")
         return claims
 
-    def _origin(self, token: str) -> tuple[str, Json] | None:
+    def _origin(self, token: str) -> tuple[str, Json, Any] | None:
+        """The unverified domain, header and expiry of a token that names this issuer."""
         header, claims = peek(token) or ({}, {})
         issuer = claims.get("iss")
         prefix = f"{self.public_endpoint.rstrip('/')}/v4/oauth2/"
-        return (issuer[len(prefix) :], header) if isinstance(issuer, str) and issuer.startswith(prefix) else None
+        if not isinstance(issuer, str) or not issuer.startswith(prefix):
+            return None
+        return issuer[len(prefix) :], header, claims.get("exp")
 
     def _decode(self, token: str, domain_id: str, key_id: str) -> Json:
         key = self.issuers.key(domain_id, key_id)
