@@ -107,6 +107,7 @@ def _own_program(name: str) -> GoModule:
 
 
 SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
+PROVIDER = "terraform-provider-openstack"
 SERVERS: dict[str, CondaPackages | GoModule] = {
     "etcd": GoModule("etcd", "3.5.21", {"etcd": "go.etcd.io/etcd/server/v3"}),
     "kubernetes": _kubernetes("1.34.3"),
@@ -120,8 +121,11 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
     "gophercloud": _own_program("gophercloud-client"),
+    "opentofu": CondaPackages("opentofu", "1.11.5", ("opentofu=1.11.5",)),
+    # conda-forge has only release 1 of the provider.
+    "tofu-provider": GoModule(PROVIDER, "3.4.0", {PROVIDER: f"github.com/{PROVIDER}/{PROVIDER}/v3"}, UNOPTIMIZED),
 }
-ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud", "python")
+ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud", "opentofu", "tofu-provider", "python")
 
 
 def main(names: list[str]) -> int:
