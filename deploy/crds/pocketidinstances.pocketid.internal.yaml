@@ -916,6 +916,10 @@ spec:
                 x-kubernetes-preserve-unknown-fields: true
                 description: Fields of a ServiceSpec; the selector and the ports http and metrics stay the operator's. Anything
                   under metadata or spec is merged into the Service instead.
+              startupProbe:
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+                description: Overrides the default startup probe.
               readinessProbe:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true

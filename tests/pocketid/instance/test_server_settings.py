@@ -17,6 +17,8 @@ from .rendering import children, parsed
 SERVER_VARIABLES = set((Path(__file__).parents[1] / "data" / "server-variables.txt").read_text().splitlines()[1:])
 LIBRARY_VARIABLES = {"TZ", "OTEL_EXPORTER_PROMETHEUS_HOST", "OTEL_EXPORTER_PROMETHEUS_PORT"}
 NEW = {"image": "pocket-id:v2.19.3"}
+VERIFIED = {**NEW, "emailNotifications": {"verificationMode": "required"}}
+NO_VOLUME = {"persistence": {"enabled": False}, "databaseUrl": {"value": "postgres://db.test/id"}}
 SOURCES = [
     {"configMapKeyRef": {"name": "settings", "key": "k", "optional": True}},
     {"fieldRef": {"fieldPath": "metadata.annotations['k']"}},
@@ -57,6 +59,29 @@ def env(**values):
 def test_an_unsupported_version_is_a_warning_at_admission(tag, warned):
     warnings = admit(ADMISSION, stored({"image": f"registry.test:5000/pocket-id{tag}"}))[2]
     assert any(warning.startswith("spec.image:") for warning in warnings) == warned
+
+
+@pytest.mark.parametrize(
+    ("spec", "path", "warned"),
+    [
+        ({"webauthn": {"attestation": "required"}}, "spec.webauthn[attestation]", True),
+        ({"webauthn": {"USER_VERIFICATION": "required"}}, "spec.webauthn", False),
+        (VERIFIED, "spec.emailNotifications.verificationMode", True),
+        ({**VERIFIED, **env(SMTP_HOST="mail.test")}, "spec.emailNotifications.verificationMode", False),
+        (NO_VOLUME, "spec.persistence.enabled", True),
+        ({**NO_VOLUME, "fileBackend": "database"}, "spec.persistence.enabled", False),
+    ],
+)
+def test_a_doubtful_setting_is_a_warning(spec, path, warned):
+    _, errors, warnings = admit(ADMISSION, stored(spec))
+    assert not errors
+    assert any(warning.startswith(path) for warning in warnings) == warned
+
+
+def test_the_startup_probe_can_be_replaced():
+    probe = {"tcpSocket": {"port": 1411}}
+    pod = rendered("StatefulSet", {"startupProbe": probe})["spec"]["template"]["spec"]
+    assert pod["containers"][0]["startupProbe"] == probe
 
 
 def test_the_server_reads_every_rendered_variable():

@@ -180,6 +180,7 @@ class Spec(Model):
         doc="Fields of a ServiceSpec; the selector and the ports http and metrics stay the operator's. Anything under"
         " metadata or spec is merged into the Service instead.",
     )
+    startup_probe: dict[str, Any] | None = field(None, doc="Overrides the default startup probe.")
     readiness_probe: dict[str, Any] | None = field(None, doc="Overrides the default readiness probe.")
     liveness_probe: dict[str, Any] | None = field(None, doc="Overrides the default liveness probe.")
     metrics: deployed.Metrics | None = field(None, doc="The server's own metrics.")

@@ -28,13 +28,14 @@ from moorage.schema.structural import Structural, check
 from . import ldap, merging
 from .children import selector
 from .edits import identity_edits, risky_edits
-from .environment import RESERVED_VARIABLES
+from .environment import RESERVED_VARIABLES, passkey_variable
 from .newer_fields import too_new_for
 from .pods import CONTAINER, desired_env
 from .security import root_warnings
 from .server_settings import startup_errors, unsupported_image
 
 _MODES: Final = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
+_PASSKEY_SETTINGS: Final = ("allowSyncedPasskeys", "authenticatorAttachment", "userVerification")
 _SETTING: Final = re.compile(r"[A-Za-z][A-Za-z0-9_]*")
 _VARIABLE: Final = re.compile(r"[ -<>-~]+")
 
@@ -55,7 +56,10 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     yield from too_new_for(spec.image or "", spec)
     yield from _labels(spec)
     yield from _variables(spec)
+    yield from _passkeys(spec)
+    yield from _email_verification(instance)
     yield from _volume(spec.volume)
+    yield from _data_without_volume(instance)
     yield from _templates(instance)
     yield from _ignored_settings(spec)
     yield from _untyped_fields(review.object["spec"])
@@ -98,10 +102,18 @@ def _variables(spec: Spec) -> Iterator[Finding]:
     for index, item in enumerate(spec.env or ()):
         if not isinstance(item.get("value"), str | None):
             yield forbidden(f"spec.env[{index}].value", "must be a string; put it in quotes")
+
+
+def _passkeys(spec: Spec) -> Iterator[Finding]:
     for key, value in (spec.webauthn or {}).items():
         if not _SETTING.fullmatch(key):
             yield invalid(
                 "spec.webauthn", key, "must be the name of a setting, such as userVerification or USER_VERIFICATION"
+            )
+        elif passkey_variable(key) not in map(passkey_variable, _PASSKEY_SETTINGS):
+            yield (
+                f"spec.webauthn[{key}]: is not a known setting, so the server may ignore it and restrict nothing; the"
+                f" known settings are {', '.join(_PASSKEY_SETTINGS)}, and spec.env sets any other variable"
             )
         if isinstance(value, str) and has_invisible(value):
             yield invalid(f"spec.webauthn[{key}]", value, "must not contain control characters")
@@ -134,10 +146,24 @@ def _volume(desired: Persistence) -> Iterator[Finding]:
             if is_given:
                 yield f"spec.persistence.{name}: has no effect when existingClaim is set"
 
-    if not desired.enabled:
+
+def _data_without_volume(instance: PocketIDInstance) -> Iterator[Finding]:
+    spec = instance.spec
+    keeps_files_elsewhere = desired_env(instance).get("FILE_BACKEND") in ("database", "s3")
+    is_stateless = keeps_files_elsewhere and spec.database_url is not None
+    if not spec.volume.enabled and not is_stateless:
         yield (
             "spec.persistence.enabled: without a volume, files are lost when the pod stops, and so is the"
             " database unless databaseUrl is set"
+        )
+
+
+def _email_verification(instance: PocketIDInstance) -> Iterator[Finding]:
+    env = desired_env(instance)
+    if env.get("EMAIL_VERIFICATION") == "required" and "SMTP_HOST" not in env:
+        yield (
+            "spec.emailNotifications.verificationMode: users cannot verify their address without a mail server; set"
+            " spec.smtp, or use optional"
         )
 
 

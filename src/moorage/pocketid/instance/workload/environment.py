@@ -117,10 +117,14 @@ def _telemetry(spec: Spec) -> Iterator[Variable]:
             yield Variable(name, "spec.tracing.endpoint", endpoint)
 
 
-def _passkeys(spec: Spec) -> Iterator[Variable]:
+def passkey_variable(key: str) -> str:
     """`userVerification` becomes WEBAUTHN_USER_VERIFICATION."""
+    return f"WEBAUTHN_{_CAMEL_BOUNDARY.sub('_', key).upper()}"
+
+
+def _passkeys(spec: Spec) -> Iterator[Variable]:
     for key, value in (spec.webauthn or {}).items():
-        yield Variable(f"WEBAUTHN_{_CAMEL_BOUNDARY.sub('_', key).upper()}", f"spec.webauthn[{key}]", text_of(value))
+        yield Variable(passkey_variable(key), f"spec.webauthn[{key}]", text_of(value))
 
 
 def _paths(spec: Spec) -> Iterator[Variable]:

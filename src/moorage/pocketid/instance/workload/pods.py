@@ -145,7 +145,7 @@ def _probes(instance: PocketIDInstance) -> JsonObject:
         lookup["scheme"] = "HTTPS"
     probe = {"httpGet": lookup, "timeoutSeconds": 5}
     return {
-        "startupProbe": {**probe, "periodSeconds": 2, "failureThreshold": 300},
+        "startupProbe": spec.startup_probe or {**probe, "periodSeconds": 2, "failureThreshold": 300},
         "readinessProbe": spec.readiness_probe or {**probe, "periodSeconds": 5, "failureThreshold": 3},
         "livenessProbe": spec.liveness_probe or {**probe, "periodSeconds": 20, "failureThreshold": 3},
     }
