@@ -86,6 +86,17 @@ delegationService:
   replicas: 1
   # Set this for the first installation only. Afterwards, a missing store is an error instead of a new, empty store.
   createStore: false
+  # The name of the SQLite store on the claim. A restore needs a new one.
+  storeFile: delegation.db
+  # While `backup` is set, the replicas stop and a Job restores that file. See docs/delegation/helm.md.
+  restore:
+    backup: ""
+    # The claims whose audit logs the Job reads; by default, those of all replicas. The first is /var/lib/moorage.
+    claims: []
+    # The options of `moorage delegation restore`.
+    auditDirectories: []
+    retireNodes: []
+    acceptLostRevocations: false
   # A Secret in the release's namespace. Each key becomes a file that `config` can refer to by name.
   secretName: moorage-delegation
   # The options of delegation.conf by section. See docs/reference/delegation-configuration.md.

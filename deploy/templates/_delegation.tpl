@@ -4,7 +4,7 @@
   "interface_public" (dict "tcp_address" "*:8443")
   "interface_internal" (dict "tcp_address" "*:8444")
   "interface_metrics" (dict "tcp_address" "*:8080")
-  "storage" (dict "path" "/var/lib/moorage/store/delegation.db")
+  "storage" (dict "path" (print "/var/lib/moorage/store/" (.Values.delegationService.storeFile | default "delegation.db")))
   "delegation" (dict "audit_directory" "/var/lib/moorage/audit") }}
 {{- $config := deepCopy .Values.delegationService.config }}
 {{- if and (not (hasKey ($config.delegation | default dict) "cascade_app_cred")) (include "moorage.delegation.cascade" .) }}
@@ -59,7 +59,7 @@ its value, so that an upgrade neither deletes audit events nor changes when gran
 {{- end }}
 {{- end }}
 
-{{- /* The fields that the service's container and its init container share. */}}
+{{- /* The fields that all containers of the service and of a restore share. `volumeMounts` comes last. */}}
 {{- define "moorage.delegation.container" -}}
 image: {{ include "moorage.image" . }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -72,4 +72,16 @@ volumeMounts:
   - {name: data, mountPath: /var/lib/moorage}
   - {name: tmp, mountPath: /tmp}
   {{- with .Values.delegationService.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- end }}
+
+{{- /* The volumes of those containers, except `data`. */}}
+{{- define "moorage.delegation.volumes" -}}
+- name: config
+  projected:
+    defaultMode: 0440
+    sources:
+      - configMap: {name: moorage-delegation}
+      - secret: {name: {{ .Values.delegationService.secretName | quote }}}
+- {name: tmp, emptyDir: {sizeLimit: 64Mi}}
+{{- with .Values.delegationService.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end }}

@@ -42,7 +42,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
 spec:
-  replicas: {{ $service.replicas }}
+  replicas: {{ if ($service.restore).backup }}0{{ else }}{{ $service.replicas }}{{ end }}
   serviceName: moorage-delegation
   podManagementPolicy: Parallel
   minReadySeconds: 3
@@ -100,15 +100,7 @@ spec:
           lifecycle:
             # Keep serving until every node has removed this pod from the Service.
             preStop: {exec: {command: [sleep, "5"]}}
-      volumes:
-        - name: config
-          projected:
-            defaultMode: 0440
-            sources:
-              - configMap: {name: moorage-delegation}
-              - secret: {name: {{ $service.secretName | quote }}}
-        - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
-        {{- with $service.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+      volumes: {{- include "moorage.delegation.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -7,7 +7,7 @@ import yaml
 from tests.cluster.clients import continuously
 from tests.cluster.cluster import SYSTEM
 from tests.cluster.delegation import GUIDE, SPIFFE_FILES, WORKLOAD
-from tests.docs.commands import ROOT
+from tests.docs.commands import ROOT, commands
 from tests.real.certificates import Authority
 from tests.real.etcd import Tls, etcd
 from tests.real.process import Command, running
@@ -64,3 +64,21 @@ def test_a_grant_is_redeemed_and_revoked_on_both_replicas(cluster, delegation, d
 
     for pod in pods:
         assert grant in delegation.command(pod, "audit", "--grant", grant)
+
+
+def test_the_restore_job_keeps_the_revocations(cluster, delegation, deployed):
+    client = delegation.register_heat("openstack")
+    kept = delegation.grant(client)
+    revoked = delegation.grant(client)
+    back_up, *restore = commands(GUIDE, "Restore a backup")
+    cluster.run("bash", "-ec", back_up)
+    delegation.revoke(revoked)
+
+    deployed["config"]["storage"]["prefix"] = "/restored/"
+    cluster.write_values(delegationService=deployed)
+    assert "grants deleted: 1" in cluster.run("bash", "-ec", "\n".join(restore))
+
+    cluster.upgrade(delegationService=deployed)
+    for pod in cluster.settle(SYSTEM, WORKLOAD):
+        assert "access_token" in delegation.redeem(pod["status"]["podIP"], kept)
+        assert delegation.redeem(pod["status"]["podIP"], revoked)["error"] == "invalid_grant"

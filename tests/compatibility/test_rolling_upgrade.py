@@ -1,6 +1,7 @@
 """Two delegation nodes on one etcd move from an earlier release to this one and back, one at a time."""
 
 import asyncio
+import json
 import re
 import shutil
 import subprocess
@@ -210,3 +211,29 @@ async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):
         path = node.directory / "master.key"
         path.write_text(path.read_text().split()[-1])
     await roll(nodes, earlier, kept, revoked)
+
+
+@pytest.mark.parametrize("earlier", ["681f8c6"], indirect=True)
+async def test_the_mark_of_an_older_foreign_node_is_cleared(nodes, earlier):
+    live, spare = nodes
+    kept = await live.grant(ALICE)
+    path = spare.directory / "delegation.conf"
+    settings = path.read_text()
+    spare.process.close()
+    shutil.rmtree(spare.directory / "audit")
+    path.write_text(settings.replace("[storage]", "[storage]\nprefix = /trial/"))
+    spare.restart(earlier)
+    assert (await spare.register("trial")).status == 201
+
+    path.write_text(settings)
+    spare.restart(earlier)
+    spare.process.close()
+    assert (await live.redeem(kept)).status == 503
+
+    names = {node["state"]: node["name"] for node in json.loads(live.run(ROOT, "store", "status", "--output=json"))}
+    live.run(ROOT, "store", "clear-mark", "--ignore-node", names["unknown node"], "--ignore-node", names["no report"])
+    assert (await live.redeem(kept)).status == 200
+
+    live.run(ROOT, "store", "retire-node", names["no report"])
+    assert [node["state"] for node in json.loads(live.run(ROOT, "store", "status", "--output=json"))] == ["this node"]
+    assert "store.clear_mark" in live.run(earlier, "audit", "--limit=0")

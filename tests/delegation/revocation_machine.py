@@ -23,6 +23,7 @@ from tests.delegation.revocations import (
 )
 
 from moorage.core.errors import RefusedError
+from moorage.delegation.recovery import clear_mark, retire_node, store_status
 
 NODE = st.sampled_from("ab")
 INDEX = st.integers(0, 7)
@@ -35,6 +36,8 @@ class Content:
 
     version: int = 0
     present: frozenset = frozenset()
+    lost_nodes: tuple = ()
+    """The names of the nodes that lost their disk and are still registered."""
 
 
 def pick(items, index):
@@ -58,6 +61,8 @@ class RevocationMachine(RuleBasedStateMachine):
         self.store = Content()
         self.version = 0
         self.last_writer = "a"
+        self.restored_version = 0
+        self.refused_nodes = set()
         self.backups = []
         self.snapshots = []
 
@@ -72,7 +77,8 @@ class RevocationMachine(RuleBasedStateMachine):
     def change(self, node):
         """Return the node for the next change, after the documented recovery if that is needed."""
         if self.is_behind:
-            assert self.run(self.nodes.running[node].register("refused")).status == 503
+            if node not in self.refused_nodes:
+                assert self.run(self.nodes.running[node].register("refused")).status == 503
             self.back_up()
             self.restore(-1)
         return self.nodes.running[node]
@@ -120,8 +126,8 @@ class RevocationMachine(RuleBasedStateMachine):
     def restore(self, index):
         path, backup = pick(self.backups, index)
         with pytest.raises(RefusedError):
-            self.run(self.nodes.restore(path, "a"))
-        replayed = self.run(self.nodes.restore(path, "ab"))
+            self.run(self.nodes.restore(path, "a", retire_nodes=backup.lost_nodes))
+        replayed = self.run(self.nodes.restore(path, "ab", retire_nodes=backup.lost_nodes))
 
         lost = {access for access in self.accesses if isinstance(access, DeletedGrant)} - backup.present
         listed = {grant.grant_id for grant in replayed.lost_grants}
@@ -132,7 +138,9 @@ class RevocationMachine(RuleBasedStateMachine):
 
         self.store.present = frozenset(self.accesses) - lost
         self.revoked |= {access for access in self.accesses if isinstance(access, WithdrawnKey)}
+        self.store.lost_nodes = ()
         self.acknowledge("a")
+        self.restored_version = self.version
         for node in "ab":
             self.restart(node)
 
@@ -142,12 +150,65 @@ class RevocationMachine(RuleBasedStateMachine):
         self.run(self.nodes.stop(stopped))
         self.nodes.roll_back(path)
         self.store = replace(snapshot)
-        for node in stopped:
+        for node in sorted({*stopped, *self.refused_nodes}):
             self.restart(node)
 
     @rule(node=NODE)
     def restart(self, node):
-        self.run(self.nodes.start(node))
+        if self.store.version >= self.restored_version:
+            self.run(self.nodes.start(node))
+            self.refused_nodes.discard(node)
+            return
+
+        with pytest.raises(RefusedError, match="another store"):
+            self.run(self.nodes.start(node))
+        self.refused_nodes.add(node)
+
+    @rule(rehearse=st.booleans())
+    def start_foreign_node(self, rehearse):
+        self.run(self.nodes.try_out_spare(rehearse=rehearse))
+        with pytest.raises(RefusedError, match="another store"):
+            self.run(self.nodes.start("s"))
+
+    @rule(node=NODE)
+    def clear_mark(self, node):
+        """The operator ignores every node, and still cannot clear a real rollback."""
+        config = self.nodes.configs[node]
+
+        async def clear():
+            return await clear_mark(config, [each.identity.name for each in (await store_status(config)).nodes])
+
+        if self.is_behind:
+            with pytest.raises(RefusedError):
+                self.run(clear())
+            return
+
+        self.run(self.nodes.try_out_spare(has_id=False))
+        self.run(self.nodes.start("s"))
+        self.run(self.nodes.stop("s"))
+        assert self.run(clear())
+        self.acknowledge(node)
+
+    @rule(node=NODE, index=INDEX, retire=st.booleans())
+    def lose_disk(self, node, index, retire):
+        """Only later backups are complete. An earlier one, which lacks a change of the lost node, is refused."""
+        self.create(node, DeletedGrant)
+        lost = self.run(self.nodes.lose_disk(node))
+        if retire:
+            self.run(retire_node(self.nodes.configs[node], lost))
+            self.acknowledge(node)
+        else:
+            self.store.lost_nodes += (lost,)
+
+        path, backup = pick(self.backups, index)
+        with pytest.raises(RefusedError, match="at least"):
+            self.run(self.nodes.restore(path, "ab", retire_nodes=[lost, *backup.lost_nodes]))
+
+        for name in "ab":
+            self.restart(name)
+        self.backups.clear()
+        self.snapshots.clear()
+        self.back_up()
 
     @rule(error=CLOCK_ERROR)
     def step_clock(self, error):
@@ -158,6 +219,9 @@ class RevocationMachine(RuleBasedStateMachine):
         """While the store is current, the other node stays idle, so it may never see a change before it is lost."""
         expected = set() if self.is_behind else self.store.present - self.revoked
         for name in (self.last_writer, *("ab" if self.is_behind else "")):
+            if name in self.refused_nodes:
+                continue
+
             node = self.nodes.running[name]
             assert {access for access in self.accesses if self.run(access.works(node))} == expected
             assert self.run(node.request("GET", "/readyz")).status == (503 if self.is_behind else 200)

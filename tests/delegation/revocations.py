@@ -11,6 +11,9 @@ from tests.delegation.harness import Service, configure, spiffe_id
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 from tests.delegation.workloads import harness as workloads
 
+from moorage.delegation.audit.checkpoint import CHECKPOINT_NAME, Checkpoint
+from moorage.delegation.audit.node_identity import NodeIdentity
+from moorage.delegation.audit.store_identity import store_ids
 from moorage.delegation.backup import create_backup, restore_backup
 from moorage.delegation.bootstrap import create_store
 from moorage.delegation.clients.authentication import authenticate_svid
@@ -35,14 +38,14 @@ OPTIONS = {
 
 
 class Nodes:
-    """The nodes `a` and `b`, each with its own audit directory."""
+    """The nodes `a` and `b`, each with its own audit directory, and the spare node `s`."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, **sections):
         self.directory = directory
         self.database = directory / "delegation.db"
         self.configs = {
-            name: configure(directory, STATIC_CLOUD.url, delegation={"audit_directory": name}, **OPTIONS)
-            for name in "ab"
+            name: configure(directory, STATIC_CLOUD.url, delegation={"audit_directory": name}, **OPTIONS, **sections)
+            for name in "sab"
         }
         self.running = {}
         self._stacks = {name: AsyncExitStack() for name in self.configs}
@@ -68,13 +71,44 @@ class Nodes:
         self.running[name] = node
         return node
 
-    async def stop(self, names="ab"):
+    async def stop(self, names="abs"):
         for name in names:
             await self._stacks[name].aclose()
 
     async def start_clone(self):
         shutil.copytree(self.directory / "a", self.directory / "b")
         return await self.start("b")
+
+    async def name_of(self, node):
+        return (await NodeIdentity.of_directory(self.directory / node)).name
+
+    async def lose_disk(self, node):
+        """Restart a node with an empty directory, and return its former name."""
+        await self.stop(node)
+        name = await self.name_of(node)
+        shutil.rmtree(self.directory / node)
+        await self.start(node)
+        return name
+
+    async def try_out_spare(self, *, rehearse=False, has_id=True):
+        """Let `s` serve a store of its own: a new one, or a restored copy. Release 0.4.0 gave a new one no ID."""
+        live = self.configs["s"]
+        directory = self.directory / "s"
+        shutil.rmtree(directory, ignore_errors=True)
+        storage = live.storage.model_copy(update={"backend": "sqlite", "path": self.directory / uuid.uuid4().hex})
+        trial = self.configs["s"] = live.model_copy(update={"storage": storage})
+
+        if rehearse:
+            shutil.copytree(self.directory / "a", directory)
+            await restore_backup(trial, await self.back_up(), [directory], accept_lost_revocations=True)
+        else:
+            await create_store(trial)
+        assert (await (await self.start("s")).register("trial")).status == 201
+        await self.stop("s")
+        self.configs["s"] = live
+
+        if not has_id:
+            forget_store_ids(directory)
 
     def snapshot(self):
         path = self.directory / uuid.uuid4().hex
@@ -103,6 +137,13 @@ class Nodes:
         replayed = await restore_backup(config.model_copy(update={"storage": storage}), backup, directories, **options)
         storage.path.replace(self.database)
         return replayed
+
+
+def forget_store_ids(directory):
+    checkpoint = Checkpoint.load(directory)
+    for store_id in store_ids(checkpoint):
+        del checkpoint.writers[store_id.writer]
+    (directory / CHECKPOINT_NAME).write_text(checkpoint.model_dump_json())
 
 
 class Access:

@@ -2,12 +2,14 @@
 
 import subprocess
 
+import click
 import pytest
 import yaml
 from tests.real.embedded import embedded
 from tests.real.glance import ROOT
 from tests.real.kubernetes import BIN, built
 
+from moorage.cli.delegation.backup import restore
 from moorage.delegation.config import load_config
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -61,6 +63,34 @@ def render(api):
     return render
 
 
+def render_offline(directory, **service):
+    argv = [built(HELM), "template", "moorage", ROOT / "deploy", f"--namespace={NAMESPACE}", "--values=-"]
+    argv += [f"--kubeconfig={directory}/none", "--kube-version=1.34.0"]
+    values = yaml.safe_dump({"delegationService": {"enabled": True, **service}})
+    return list(filter(None, yaml.safe_load_all(subprocess.check_output(argv, input=values, text=True))))
+
+
+def test_a_restore_stops_the_replicas_and_reads_every_claim(tmp_path):
+    config = CONFIG | {"storage": {"backend": "etcd", "endpoints": ["https://127.0.0.1:2379"]}}
+    values = {"backup": "/backups/a: b", "retireNodes": ["n1"]}
+    extra = {"extraVolumes": [{"name": "x", "emptyDir": {}}], "extraVolumeMounts": [{"name": "x", "mountPath": "/x"}]}
+    objects = {obj["kind"]: obj for obj in render_offline(tmp_path, config=config, replicas=3, restore=values, **extra)}
+
+    template = objects["Job"]["spec"]["template"]
+    [container] = template["spec"]["containers"]
+    volumes = {volume["name"]: volume for volume in template["spec"]["volumes"]}
+    logs = {f"{mount['mountPath']}/audit": volumes[mount["name"]] for mount in container["volumeMounts"]}
+    options, _, _ = restore.make_parser(click.Context(restore)).parse_args(container["args"][2:])
+
+    assert objects["StatefulSet"]["spec"]["replicas"] == 0
+    assert (
+        not objects["StatefulSet"]["spec"]["selector"]["matchLabels"].items() <= template["metadata"]["labels"].items()
+    )
+    claims = [logs[directory]["persistentVolumeClaim"]["claimName"] for directory in options.pop("directories")]
+    assert claims == [f"data-moorage-delegation-{number}" for number in range(3)]
+    assert options == {"file": "/backups/a: b", "retire_nodes": ["n1"]}
+
+
 def test_workloads_need_no_spiffe(tmp_path):
     config = {
         "oauth2": {"public_endpoint": "http://127.0.0.1:8443"},
@@ -68,10 +98,7 @@ def test_workloads_need_no_spiffe(tmp_path):
         "workloads": {"max_roles": ["member", "reader"]},
         "workload_issuer.gitlab": {"preset": "gitlab", "max_token_lifetime": 7200},
     }
-    argv = [built(HELM), "template", "moorage", ROOT / "deploy", f"--namespace={NAMESPACE}", "--values=-"]
-    argv += [f"--kubeconfig={tmp_path}/none", "--kube-version=1.34.0"]
-    values = yaml.safe_dump({"delegationService": {"enabled": True, "config": config}})
-    objects = yaml.safe_load_all(subprocess.check_output(argv, input=values, text=True))
+    objects = render_offline(tmp_path, config=config)
 
     [files] = [obj["data"] for obj in objects if obj and "delegation.conf" in obj.get("data", {})]
     for name in ("delegation.conf", "keystone-password", "master.key"):

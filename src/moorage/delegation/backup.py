@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, aclosing
+from datetime import datetime
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -15,15 +16,17 @@ from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 
-from .audit.checkpoint import BASELINE, CHANGES, ChangeId, Checkpoint
+from .audit.checkpoint import BASELINE, CHANGES, Checkpoint
 from .audit.coverage import Coverage
 from .audit.events import Event
 from .audit.history import History, read_history
 from .audit.log import AuditLog
-from .audit.nodes import NODES, PROCESSES, missing_nodes
+from .audit.nodes import NODES, PROCESSES, RegisteredNode, describe_unread, find_node, list_nodes, unread_nodes
 from .audit.reader import read_available
 from .audit.replay import OVERLAP, Replayed, replay
-from .audit.rollback import LAST_CHANGE_KEY, ROLLED_BACK_KEY, reported_missing
+from .audit.reports import parse_reports
+from .audit.rollback import ROLLED_BACK_KEY, latest_change_entries, reported_missing
+from .audit.store_identity import new_store_id, refuse_unrelated_logs
 from .clients.repository import ClientRepository
 from .config import Config
 from .master_key import MasterKey
@@ -56,12 +59,20 @@ async def create_backup(config: Config, path: Path) -> int:
 
 
 async def restore_backup(
-    config: Config, path: Path, audit_directories: Sequence[Path] = (), *, accept_lost_revocations: bool = False
+    config: Config,
+    path: Path,
+    audit_directories: Sequence[Path] = (),
+    *,
+    accept_lost_revocations: bool = False,
+    retire_nodes: Sequence[str] = (),
 ) -> Replayed:
     """Restore into an empty store. The backup and the audit logs are verified before the first write."""
     master_key = MasterKey(config.storage.master_key_file)
     archive = read_archive(path, master_key)
-    history, known, losses = _read_audit(config, archive, audit_directories, master_key)
+    metadata = [(key, value) for key, value in archive.entries() if key.startswith(_NOT_COPIED)]
+    retired = [find_node(list_nodes(metadata), name, "--retire-node") for name in retire_nodes]
+    history, known, losses = _read_audit(config, archive.created_at, metadata, audit_directories, master_key, retired)
+
     if not (audit_directories or accept_lost_revocations):
         fix = f"Give it once for every node. This node's is {config.delegation.audit_directory}"
         raise RefusedError("--audit-directory", "is needed to keep later revocations", fix)
@@ -69,9 +80,10 @@ async def restore_backup(
         raise RefusedError(
             "--audit-directory",
             f"later revocations would be lost: {join_limited(losses, _MAX_LISTED, '; ')}",
-            "Use a newer backup, give the audit directory of every node with its rotated files, or pass"
-            " --accept-lost-revocations",
+            "Use a newer backup, or give the audit directory of every node with its rotated files. For a node that was"
+            " lost before the backup, pass --retire-node NAME. As a last resort, pass --accept-lost-revocations",
         )
+
     async with AsyncExitStack() as stack:
         # Without a guard: after a trial restore, the nodes must not expect these changes in their own store.
         audit = AuditLog(config.delegation.audit_directory, master_key.audit_key)
@@ -92,11 +104,12 @@ async def restore_backup(
         await _replace_signing_keys(store, master_key, audit, archive, history)
 
         # The backup's last change does not imply the replayed ones, so the restore takes its place.
-        change = ChangeId.of_new_writer(0)
+        change = new_store_id()
         details = _audit_details(path, archive, replayed) | {"accept_lost_revocations": accept_lost_revocations}
+        details["retired_nodes"] = [node.identity._asdict() for node in retired]
         event = Event("store.restore", None, where, details, change)
         await audit.record(event, "pending")
-        await write({change.key: b"%d" % change.number, LAST_CHANGE_KEY: str(change).encode()})
+        await write(latest_change_entries(change))
         await write({RESTORED_AT_KEY: b"%d" % time.time(), FORMAT_KEY: b"%d" % FORMAT})
         audit.enqueue(event)
     return replayed
@@ -117,30 +130,44 @@ def _audit_details(path: Path, archive: Archive, replayed: Replayed) -> JsonObje
 
 
 def _read_audit(
-    config: Config, archive: Archive, directories: Sequence[Path], master_key: MasterKey
+    config: Config,
+    start: datetime,
+    metadata: Sequence[tuple[str, bytes]],
+    directories: Sequence[Path],
+    master_key: MasterKey,
+    retired: Sequence[RegisteredNode],
 ) -> tuple[History, Checkpoint, list[str]]:
     """Return the changes to replay, the IDs of all known changes, and a description of each missing part of the log."""
     # The given directories may hold only archived files, while the newest are still in this node's own.
     own = [config.delegation.audit_directory] if config.delegation.audit_directory.is_dir() else []
     coverage = Coverage()
-    start = archive.created_at
-    metadata = [(key, value) for key, value in archive.entries() if key.startswith(_NOT_COPIED)]
     backed_up = Checkpoint.from_entries(metadata)
     history = read_history(read_available([*directories, *own], master_key.audit_keys, coverage), start, backed_up)
+    refuse_unrelated_logs(coverage.checkpoints, backed_up)
 
     known = Checkpoint()
     known.merge(backed_up)
     known.merge(coverage.checkpoint)
     known.add(BASELINE, *history.later_changes, *reported_missing(metadata))
+    for report in parse_reports(metadata):
+        if report.shares_history:
+            known.add(*report.missing)
 
-    losses = [f"{directory} holds no audit log" for directory in directories if not coverage.has_log(directory)]
-    if not (history.reaches_backup or coverage.reaches(start)):
-        losses.append(f"no audit log reaches back to {start:%Y-%m-%dT%H:%M:%SZ}")
-    losses += [f"the audit log of {place} is missing" for place in missing_nodes(metadata, coverage)]
-    losses += coverage.losses(start - OVERLAP)
-    # The checks above can name a file or node. This one also finds what a wrong clock or a new node hides from them.
-    if not losses and (count := history.count_missing(known, backed_up)):
+    nodes = list_nodes(metadata)
+    unread = unread_nodes(nodes, coverage, retired)
+    read = [node for node in nodes if node not in unread and node not in retired]
+    has_earlier_index = any(node.identity.id in coverage.indexed_nodes for node in read)
+
+    losses = []
+    # This check comes first so that it is always shown. It also finds what a wrong clock or a new node hides from the
+    # others, which can name a file or node.
+    if count := history.count_missing(known, backed_up):
         losses.append(f"the log of a node or a file is missing, with at least {count} of the changes since the backup")
+    losses += [f"{directory} holds no audit log" for directory in directories if not coverage.has_log(directory)]
+    if not (history.reaches_backup or coverage.reaches(start) or has_earlier_index):
+        losses.append(f"no audit log reaches back to {start:%Y-%m-%dT%H:%M:%SZ}")
+    losses += [describe_unread(node, read) for node in unread]
+    losses += coverage.losses(start - OVERLAP)
     return history, known, losses
 
 

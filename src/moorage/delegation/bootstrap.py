@@ -15,6 +15,7 @@ from moorage.core.errors import InputError, MoorageError
 from moorage.files import create_directory, write_atomic
 
 from .audit.checkpoint import Checkpoint
+from .audit.store_identity import new_store_id
 from .config import Config, load_config
 from .master_key import FINGERPRINT_KEY, MasterKey, generate_master_key
 from .spiffe.dev import DevAuthority
@@ -69,7 +70,9 @@ async def _create_store(config: Config) -> None:
     try:
         if not any(await store.get(FINGERPRINT_KEY)):
             # A new store holds nothing that was revoked, so the log of an earlier store must not stop it.
-            for key, value in Checkpoint.load(config.delegation.audit_directory).entries():
+            history = Checkpoint.load(config.delegation.audit_directory)
+            history.add(new_store_id())
+            for key, value in history.entries():
                 await store.commit(Transaction({key: 0}, {key: value}))
         await master_key.bind(store)
     finally:

@@ -14,8 +14,10 @@ from moorage.core.errors import MoorageError
 from moorage.http.client import Calls
 from moorage.http.tls import system_context
 
+from .audit.checkpoint import Checkpoint
 from .audit.log import AuditLog
 from .audit.rollback import RollbackGuard
+from .audit.store_identity import refuse_foreign_node
 from .clients.repository import ClientRepository
 from .config import Config
 from .grants.repository import GrantRepository
@@ -27,7 +29,7 @@ from .ratelimit import Limit, RateLimiter
 from .spiffe.bundles import TrustBundles
 from .store.base import Store
 from .store.deferred import DeferredStore, is_outage
-from .store.opening import open_store
+from .store.opening import location, open_store
 from .tokens.keys import KeyRepository
 from .workloads.issuers import IssuerKeys
 from .writability import Writability
@@ -42,10 +44,14 @@ class StoreOpener:
     restored_at: int = 0
 
     async def open(self) -> Store:
+        directory = self.config.delegation.audit_directory
+        checkpoint = Checkpoint.load(directory)
+
         store = await open_store(self.config.storage)
         async with AsyncExitStack() as on_failure:
             on_failure.push_async_callback(store.close)
             await self.master_key.bind(store)
+            refuse_foreign_node(directory, checkpoint, await Checkpoint.of_store(store), location(self.config.storage))
             (restored,) = await store.get("meta/restored_at")
             on_failure.pop_all()
 

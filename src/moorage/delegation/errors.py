@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from pydantic import ValidationError
@@ -32,16 +33,18 @@ class Unavailable(ApiError):
 
 
 class StoreRolledBack(Unavailable):
-    """The store has lost acknowledged changes. Retrying does not help, so callers and /readyz get the detail too."""
+    """The store has lost acknowledged changes. Retrying does not help, so callers and /readyz get the advice too."""
 
-    def __init__(self) -> None:
+    def __init__(self, reporters: Sequence[str] = ()) -> None:
         super().__init__(
             "the store",
             "the store was rolled back: it is older than the audit log and may lack revocations. To recover, stop every"
             " node, run `moorage delegation backup`, then `moorage delegation restore` into an empty store with the"
-            " audit directory of every node",
+            " audit directory of every node. First see `moorage delegation store status`, in case the report is wrong",
         )
         self.what = self.detail
+        if reporters:  # host names and paths are for the operator only
+            self.detail += f". Reported by {', '.join(reporters)}"
 
 
 def invalid_request(message: str) -> ApiError:

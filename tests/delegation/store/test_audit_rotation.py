@@ -134,7 +134,9 @@ async def test_a_missing_or_truncated_file_is_refused(backup, kept):
         backup.log.unlink()
     await backup.assert_refused(f"{backup.log.name} is missing or truncated")
     replayed = await restore_backup(backup.target, backup.file, [backup.directory], accept_lost_revocations=True)
-    assert replayed.losses == [f"{backup.log.name} is missing or truncated"]
+    count, file = replayed.losses
+    assert "at least 1 " in count
+    assert file == f"{backup.log.name} is missing or truncated"
 
 
 async def test_a_line_cut_by_a_crash_is_tolerated_only_with_the_index(backup, tmp_path):

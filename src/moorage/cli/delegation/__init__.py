@@ -14,6 +14,7 @@ from . import (
     policy,
     service,
     stacks,
+    store,
     trusts,
 )
 
@@ -34,6 +35,7 @@ command = click.Group(
         audit.audit,
         backup.backup,
         backup.restore,
+        store.store,
         trusts.trusts,
         stacks.stacks,
         policy.policy,

@@ -42,7 +42,20 @@ def backup(file: Path, config_path: Path) -> None:
     is_flag=True,
     help="Restore without a complete audit log. Grants and clients revoked after the backup may work again.",
 )
-def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept_lost_revocations: bool) -> None:
+@click.option(
+    "--retire-node",
+    "retire_nodes",
+    multiple=True,
+    metavar="NODE",
+    help="Restore without the audit log of a node that was lost before the backup. All other checks apply. Repeatable.",
+)
+def restore(
+    file: Path,
+    config_path: Path,
+    directories: tuple[Path, ...],
+    accept_lost_revocations: bool,
+    retire_nodes: tuple[str, ...] = (),
+) -> None:
     """Restore a backup into an empty store.
 
     Stop every node first. Signing keys are replaced, so services must redeem their grants again.
@@ -53,7 +66,11 @@ def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept
     from moorage.delegation.config import load_config
 
     config = load_config(config_path)
-    replayed = run(restore_backup(config, file, directories, accept_lost_revocations=accept_lost_revocations))
+    replayed = run(
+        restore_backup(
+            config, file, directories, accept_lost_revocations=accept_lost_revocations, retire_nodes=retire_nodes
+        )
+    )
     click.echo(f"Restored {file} and replaced the signing keys")
     for change, count in sorted(replayed.counts.items()):
         click.echo(f"  {change}: {count}")
@@ -80,3 +97,5 @@ def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept
         )
     if accept_lost_revocations:
         click.echo("warning: grants and clients revoked after the backup may work again. Review them", err=True)
+    for name in retire_nodes:
+        click.echo(f"warning: if node {name} served after the backup, its last revocations may be lost", err=True)

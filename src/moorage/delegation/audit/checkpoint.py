@@ -16,6 +16,7 @@ from typing import Final, Literal, NamedTuple, Self
 from pydantic import BaseModel, ValidationError
 
 from moorage.core.errors import RefusedError
+from moorage.delegation.store.base import Store, read_values
 from moorage.files import write_if_changed
 
 from .index import locked
@@ -80,6 +81,10 @@ class Checkpoint(BaseModel):
     def from_entries(cls, entries: Iterable[tuple[str, bytes]]) -> Self:
         return cls(writers={key.removeprefix(CHANGES): int(value) for key, value in entries if key.startswith(CHANGES)})
 
+    @classmethod
+    async def of_store(cls, store: Store) -> Self:
+        return cls.from_entries(await read_values(store, CHANGES))
+
     def entries(self) -> list[tuple[str, bytes]]:
         """The entries of a store that has these changes."""
         return [(change.key, b"%d" % change.number) for change in self.last_changes()]
@@ -89,6 +94,13 @@ class Checkpoint(BaseModel):
 
     def includes(self, change: ChangeId) -> bool:
         return self.writers.get(change.writer, -1) >= change.number
+
+    def lacks(self, changes: Iterable[ChangeId]) -> list[ChangeId]:
+        return [change for change in changes if not self.includes(change)]
+
+    def shares_history(self, other: Checkpoint) -> bool:
+        common = self.writers.keys() & other.writers.keys()
+        return bool(common - {BASELINE.writer})
 
     def add(self, *changes: ChangeId) -> None:
         for change in changes:

@@ -43,6 +43,9 @@ class Coverage:
     """The processes that wrote the events."""
     _directories: set[Path] = field(default_factory=set)
     _segments: dict[str, _Segment] = field(default_factory=lambda: defaultdict(_Segment))
+    checkpoints: dict[Path, Checkpoint] = field(default_factory=dict)
+    indexed_nodes: set[str] = field(default_factory=set)
+    """The nodes whose index was read. It accounts for every file since the node's first start."""
 
     def note_directory(self, directory: Path) -> None:
         self._directories |= {directory, directory.resolve()}

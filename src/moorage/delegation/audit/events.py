@@ -35,6 +35,8 @@ _CADF_ACTIONS: Final = {
     "signing_key.confirm_emergency": "revoke",
     "master_key.rotate": "renew",
     "store.restore": "restore",
+    "store.retire_node": "delete",
+    "store.clear_mark": "enable",
     "ec2_credential.create": "create",
     "ec2_credential.delete": "delete",
     "ec2_credential.redeem": "authenticate",

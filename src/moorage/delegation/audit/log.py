@@ -34,6 +34,7 @@ from moorage.files import create_directory, sync_directory
 
 from . import index
 from .events import Event, Outcome, to_cadf
+from .node_identity import NodeIdentity
 from .rollback import RollbackGuard
 from .stdout import StdoutCopy
 
@@ -82,11 +83,7 @@ class AuditLog:
 
     async def node_id(self) -> str:
         """The ID that the processes which write to this directory share."""
-        try:
-            node, _ = await asyncio.to_thread(index.append, self._directory)
-        except OSError as error:
-            raise Unavailable("the audit log", str(error)) from None
-        return node
+        return (await NodeIdentity.of_directory(self._directory)).id
 
     async def probe(self) -> None:
         """Make a test write that leaves nothing behind, or raise Unavailable."""

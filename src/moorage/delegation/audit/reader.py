@@ -105,14 +105,17 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
             positions = index.parse_positions(entries)
             if day := index.parse_kept_from(entries):
                 coverage.kept_from[path.parent] = max(day, coverage.kept_from.get(path.parent, day))
-            coverage.nodes.add(index.parse_node(first))
+            node = index.parse_node(first)
+            coverage.nodes.add(node)
+            coverage.indexed_nodes.add(node)
             coverage.note_directory(path.parent)
             coverage.expected.update(positions)
             coverage.indexed.update(at.segment for at in positions)
             return None
 
         if first.startswith(CHECKPOINT_START) or path.name == CHECKPOINT_NAME:
-            coverage.checkpoint.merge(Checkpoint.parse(first, path))
+            coverage.checkpoints[path] = Checkpoint.parse(first, path)
+            coverage.checkpoint.merge(coverage.checkpoints[path])
             return None
         if first.startswith(_STORE_STARTS) or path.name.endswith(("-wal", "-shm")):
             return None

@@ -4,7 +4,7 @@ A node does not repair the store, because its own log lacks the revocations of t
 all.
 
 meta/last_change   the ID of the latest change. A store that has this change also has every earlier one
-meta/rolled_back   the IDs of changes that a node found missing. It stops the other nodes too, until a restore
+meta/rolled_back   the IDs of changes that a node found missing. This mark stops the other nodes too
 """
 
 from __future__ import annotations
@@ -20,10 +20,13 @@ import structlog
 from moorage.core.errors import RefusedError
 from moorage.delegation.batching import Batcher
 from moorage.delegation.errors import StoreRolledBack, Unavailable
-from moorage.delegation.store.base import Entry, Store, Transaction
+from moorage.delegation.store.base import Entry, Store, Transaction, read_values
 from moorage.delegation.store.opening import FORMAT_KEY, RESTORING
 
 from .checkpoint import BASELINE, ChangeId, Checkpoint
+from .node_identity import NodeIdentity
+from .reports import REPORTS, Report, parse_reports
+from .store_identity import store_ids, upgraded_store_id
 
 ROLLED_BACK_KEY: Final = "meta/rolled_back"
 LAST_CHANGE_KEY: Final = "meta/last_change"
@@ -43,6 +46,7 @@ class RollbackGuard:
         """Changes that imply all others in the checkpoint. After a check, this is only the latest one."""
         self._idle_writers: list[ChangeId] = []
         self._serving = False
+        self._identity: NodeIdentity | None = None
         self._saves = Batcher(self._save)
 
     async def get(self, key: str) -> Entry | None:
@@ -63,11 +67,10 @@ class RollbackGuard:
         last, reported, *entries = await self._store.get(LAST_CHANGE_KEY, ROLLED_BACK_KEY, *keys)
         self._store.check_intact()
         stored = Checkpoint.from_entries((entry.key, entry.value) for entry in entries if entry)
-        missing = [change for change in required if not stored.includes(change)]
+        missing = stored.lacks(required)
 
         if missing or reported:
-            await self._report(missing, stop_others=not reported)
-            raise StoreRolledBack
+            raise await self._handle_rollback(sorted(missing), reported)
 
         self.detected = False
         if last is None:
@@ -78,6 +81,18 @@ class RollbackGuard:
         self._require(latest)
         return latest
 
+    async def learn_history(self) -> None:
+        """Remember the store's IDs and every writer's last change, so that they outlive the node that wrote them."""
+        await self.check()
+        stored = await Checkpoint.of_store(self._store)
+        for change in self.checkpoint.lacks(stored.last_changes()):
+            self._require(change)
+        await self.check()
+
+        if not store_ids(stored):
+            await self._write_state(upgraded_store_id(), Transaction())
+        await self.save()
+
     def next_change(self) -> ChangeId:
         """Reserve an ID. Its writer is used again only after `release`, because a failed commit may still arrive."""
         return self._idle_writers.pop() if self._idle_writers else ChangeId.of_new_writer()
@@ -86,8 +101,7 @@ class RollbackGuard:
         """Add a change's ID to its transaction, which then fails if the store loses the writer's previous change."""
         transaction.expect(change.key, await self.get(change.key))
         transaction.expect(ROLLED_BACK_KEY, None)
-        transaction.put(change.key, b"%d" % change.number)
-        transaction.put(LAST_CHANGE_KEY, str(change).encode())
+        transaction.writes |= latest_change_entries(change)
 
     def release(self, change: ChangeId, *, committed: bool) -> None:
         """Finish a change that was committed, or whose ID was never written anywhere."""
@@ -105,7 +119,7 @@ class RollbackGuard:
         self._serving = True
         with suppress(Unavailable):  # requests and /readyz report it
             if await self.check() is None:
-                await self._write_baseline()
+                await self._write_state(BASELINE, Transaction({LAST_CHANGE_KEY: 0}))
         with suppress(Unavailable):
             await self.save()
 
@@ -124,29 +138,54 @@ class RollbackGuard:
         self._required.add(change)
         self.checkpoint.add(change)
 
-    async def _write_baseline(self) -> None:
-        transaction = Transaction({LAST_CHANGE_KEY: 0})
-        await self.stamp(transaction, BASELINE)
-        await self._store.commit(transaction)
+    async def _write_state(self, change: ChangeId, transaction: Transaction) -> None:
+        await self.stamp(transaction, change)
+        if await self._store.commit(transaction):
+            self._require(change)
         await self.check()
 
-    async def _report(self, missing: Iterable[ChangeId], *, stop_others: bool) -> None:
+    async def _handle_rollback(self, missing: list[ChangeId], mark: Entry | None) -> StoreRolledBack:
         is_new = not self.detected
         self.detected = True
-        if not self._serving:  # a command that was given the wrong directory must not stop the service
-            return
-        if is_new:
-            _log.error("store_rolled_back", detail=StoreRolledBack().detail)
-        if not stop_others:
+
+        reports = []
+        with suppress(Unavailable):  # the next check tries again
+            if self._serving:  # a command that was given the wrong directory must not stop the service
+                await self._report(missing, mark)
+            reports = parse_reports(await read_values(self._store, REPORTS))
+
+        error = StoreRolledBack([str(report.node) for report in reports if report.missing])
+        if self._serving and is_new:
+            _log.error("store_rolled_back", detail=error.detail)
+        return error
+
+    async def _report(self, missing: list[ChangeId], mark: Entry | None) -> None:
+        """Mark the store unless another node has, and keep this node's report current."""
+        [format_entry] = await self._store.get(FORMAT_KEY)
+        if format_entry is None or format_entry.value == RESTORING:
+            return  # an empty store must stay empty for a restore
+
+        transaction = Transaction({FORMAT_KEY: format_entry.revision})
+        transaction.expect(ROLLED_BACK_KEY, mark)
+        if mark is None:
+            transaction.put(ROLLED_BACK_KEY, " ".join(map(str, missing)).encode())
+            transaction.delete(LAST_CHANGE_KEY)  # so that `get` on the other nodes makes a full check
+
+        with suppress(Unavailable):  # a failing disk must not hold the mark back
+            await self._add_report(transaction, missing)
+        if transaction.writes:
+            await self._store.commit(transaction)
+
+    async def _add_report(self, transaction: Transaction, missing: list[ChangeId]) -> None:
+        self._identity = self._identity or await NodeIdentity.of_directory(self._directory)
+        [entry] = await self._store.get(REPORTS + self._identity.name)
+        if entry and set(Report.model_validate_json(entry.value).missing).issuperset(missing):
             return
 
-        with suppress(Unavailable):  # the next check tries again
-            [format_entry] = await self._store.get(FORMAT_KEY)
-            if format_entry and format_entry.value != RESTORING:  # an empty store must stay empty for a restore
-                transaction = Transaction({FORMAT_KEY: format_entry.revision})
-                transaction.put(ROLLED_BACK_KEY, " ".join(map(str, missing)).encode())
-                transaction.delete(LAST_CHANGE_KEY)  # so that `get` on the other nodes makes a full check
-                await self._store.commit(transaction)
+        shares_history = self.checkpoint.shares_history(await Checkpoint.of_store(self._store))
+        report = Report(node=self._identity, missing=missing, shares_history=shares_history)
+        transaction.expect(report.key, entry)
+        transaction.put(report.key, report.to_bytes())
 
     async def _save(self, waiters: list[None]) -> list[None]:
         snapshot = self.checkpoint.model_copy(deep=True)
@@ -156,6 +195,11 @@ class RollbackGuard:
             raise Unavailable("the audit log", str(error)) from None
         self._saved = snapshot
         return waiters
+
+
+def latest_change_entries(change: ChangeId) -> dict[str, bytes | None]:
+    """The writes that record a change as the store's latest."""
+    return {change.key: b"%d" % change.number, LAST_CHANGE_KEY: str(change).encode()}
 
 
 def reported_missing(entries: Iterable[tuple[str, bytes]]) -> list[ChangeId]:

@@ -123,6 +123,11 @@ async def iterate(store: Store, prefix: str) -> AsyncIterator[Entry]:
         await asyncio.sleep(0)  # SQLite reads do not yield to the event loop
 
 
+async def read_values(store: Store, *prefixes: str) -> list[tuple[str, bytes]]:
+    """Return the key and value of every entry under the prefixes."""
+    return [(entry.key, entry.value) for prefix in prefixes async for entry in iterate(store, prefix)]
+
+
 async def delete_expired(store: Store, now: float) -> None:
     """Delete the keys whose `keep_until` has passed, unless their value has changed since."""
 
