@@ -80,7 +80,7 @@ def test_a_doubtful_setting_is_a_warning(spec, path, warned):
 
 def test_the_startup_probe_can_be_replaced():
     probe = {"tcpSocket": {"port": 1411}}
-    pod = rendered("StatefulSet", {"startupProbe": probe})["spec"]["template"]["spec"]
+    pod = rendered("Deployment", {"startupProbe": probe})["spec"]["template"]["spec"]
     assert pod["containers"][0]["startupProbe"] == probe
 
 
