@@ -108,6 +108,7 @@ def _own_program(name: str) -> GoModule:
 
 SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
 PROVIDER = "terraform-provider-openstack"
+CINDER_CSI = {"cinder-csi-plugin": "k8s.io/cloud-provider-openstack/cmd/cinder-csi-plugin"}
 SERVERS: dict[str, CondaPackages | GoModule] = {
     "etcd": GoModule("etcd", "3.5.21", {"etcd": "go.etcd.io/etcd/server/v3"}),
     "kubernetes": _kubernetes("1.34.3"),
@@ -120,12 +121,13 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "opa": CondaPackages("opa", "1.17.0", ("opa=1.17.0",)),
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
+    "cinder-csi": GoModule("cinder-csi", "1.36.0", CINDER_CSI, UNOPTIMIZED),
     "gophercloud": _own_program("gophercloud-client"),
     "opentofu": CondaPackages("opentofu", "1.11.5", ("opentofu=1.11.5",)),
     # conda-forge has only release 1 of the provider.
     "tofu-provider": GoModule(PROVIDER, "3.4.0", {PROVIDER: f"github.com/{PROVIDER}/{PROVIDER}/v3"}, UNOPTIMIZED),
 }
-ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud", "opentofu", "tofu-provider", "python")
+ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud", "cinder-csi", "opentofu", "tofu-provider", "python")
 
 
 def main(names: list[str]) -> int:

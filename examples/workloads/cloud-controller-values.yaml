@@ -1,8 +1,8 @@
 # Values that add the agent to the chart openstack-cloud-controller-manager 2.36. This is not tested.
 # Replace WORKLOAD_URL (twice) and REGISTRY, and follow docs/delegation/clusters.md.
 # Each list replaces the chart's default, so add any host paths that you need.
-cloudConfig:
-  global: {use-clouds: true, clouds-file: /run/openstack/clouds.yaml, cloud: workload}
+# The guide creates this Secret. With cloudConfig, Helm would keep an installation's auth-url and credential.
+secret: {enabled: true, create: false, name: cloud-controller-workload}
 podSecurityContext: {runAsUser: 1001, fsGroup: 65532}
 extraInitContainers:
   - name: openstack-login

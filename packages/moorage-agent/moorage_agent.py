@@ -290,7 +290,7 @@ def read_claims(token: str) -> dict[str, Any]:
 
 
 def explain_refusal(claims: dict[str, Any], name: str, now: float) -> str:
-    """The service gives the same response for every unacceptable token, so name the likely cause here."""
+    """The service gives a reason only if a grant matches the token, so name the likely cause here."""
     times = [claims.get("iat"), claims.get("exp"), claims.get("nbf", 0)]
     numbers = [value for value in times if isinstance(value, (int, float)) and abs(value) < 2**53]
     if len(numbers) < len(times):
@@ -306,7 +306,7 @@ def explain_refusal(claims: dict[str, Any], name: str, now: float) -> str:
 
     advice = (
         f"Compare its issuer {claims.get('iss')!r}, its subject {claims.get('sub')!r}, its other claims and its key"
-        f" with `openstack service grant list --workload {name}`"
+        f" with `openstack service grant check --workload {name} --token-file FILE`"
     )
     if expires - issued > DEFAULT_MAX_LIFETIME:
         return (
@@ -365,7 +365,8 @@ class Workload:
         response = self._service.send(self._tokens_url + query, {"Content-Type": "application/json"}, body)
 
         if response.status == 401 and response.message.startswith("the workload's token was refused"):
-            raise AgentError(f"the cloud refused the token. {explain_refusal(claims, self.name, time.time())}", 401)
+            advice = explain_refusal(claims, self.name, time.time())
+            raise AgentError(f"the cloud refused the token. {advice}. Its response: {response.message!r}", 401)
         return response
 
     def validate(self, query: str, headers: dict[str, str]) -> Response:

@@ -102,7 +102,7 @@ async def test_revocation_stops_the_next_login(sidecar, service):
 
     refusal = await sidecar.log_in()
     assert refusal.status == 401
-    assert "openstack service grant list --workload csi" in refusal.message
+    assert "openstack service grant check --workload csi" in refusal.message
 
 
 async def test_a_restart_keeps_the_port_and_the_secret(sidecar, start_sidecar, url):

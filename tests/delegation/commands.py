@@ -14,10 +14,11 @@ from keystoneauth1.identity.v3 import Token
 from keystoneauth1.session import Session
 
 from moorage.cli.delegation import command
-from moorage_auth.osc import commands
+from moorage_auth.osc import check, commands
 from moorage_auth.osc.client import Client
 
 COMMANDS = {
+    "check": check.CheckGrants,
     "create": commands.CreateGrant,
     "delete": commands.DeleteGrant,
     "list": commands.ListGrants,
@@ -32,15 +33,15 @@ def invoke(line, *, stream="stdout", **env):
     return json.loads(result.stdout) if "-o json" in line else getattr(result, stream)
 
 
-async def run(service, user, line, auth=None):
+async def run(service, user, line, auth=None, stdout=None):
     """Run `openstack service grant LINE`, and return its standard output and standard error."""
     verb, *words = shlex.split(line)
     auth = auth or Token(service.cloud.url, user.token, project_id=user.project_id)
 
     with closing(requests.Session()) as http:
         session = Session(auth, session=http)
-        manager = SimpleNamespace(delegation=Client(session, service.public))
-        app = SimpleNamespace(client_manager=manager, stdout=io.StringIO(), stderr=io.StringIO())
+        manager = SimpleNamespace(delegation=Client(session, service.public), interface=None, region_name=None)
+        app = SimpleNamespace(client_manager=manager, stdout=stdout or io.StringIO(), stderr=io.StringIO())
         action = COMMANDS[verb](app, None)
         await to_thread(action.run, action.get_parser(verb).parse_args(words))
 

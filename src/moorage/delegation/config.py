@@ -258,6 +258,9 @@ class WorkloadIssuer(Section):
     """Longest accepted lifetime of its tokens, in seconds. GitLab's last as long as the job's timeout."""
     required_claims: Annotated[tuple[str, ...], _COMMA_SEPARATED] = ()
     """Claims that every grant must name, in addition to those of the preset."""
+    uploaded_keys: bool = False
+    """Keep accepting grants that carry their own keys for this URL, as before it was listed. Set it until their users
+    have granted again without keys, or if other clusters share the URL. Such grants need no required claims."""
 
     @model_validator(mode="before")
     @classmethod

@@ -17,7 +17,8 @@ async def refusals(service):
 
 def test_every_changing_route_has_an_event():
     logins = {"issue_token", "introspect", "log_in", "authenticate_ec2", "authenticate_s3"}
-    assert {route.handler.__name__ for route in API if route.method != "GET"} - logins <= EVENTS.keys()
+    reads = {"compare_token"}
+    assert {route.handler.__name__ for route in API if route.method != "GET"} - logins - reads <= EVENTS.keys()
 
 
 async def test_refusals_name_the_caller_and_the_reason(tmp_path):

@@ -44,6 +44,7 @@ async def test_invalid_grantee_is_refused_with_its_field(node, ada, cluster):
         ("subject", {"subject": "a\nb"}),
         ("claims.ref", {"claims": {"ref": "refs/*"}}),
         ("claims.project_id", {"claims": {"project_id": 5}}),
+        ("claims", {"claims": {"kubernetes.io.pod.name": "csi-0"}}),
         ("claims", {"claims": {"aud": "other"}}),
         ("claims", {"claims": {f"claim{number}": "x" for number in range(17)}}),
         ("issuer", {"keys": []}),

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from aiohttp import web
-from tests.delegation.workloads.harness import Issuer, create_grant, grant, log_in, serving_keys
+from tests.delegation.workloads.harness import Issuer, create_grant, grant, grant_id, log_in, serving_keys
 
 from moorage.core.errors import ExternalError
 from moorage.delegation.workloads.checks import check_workloads
@@ -82,7 +82,7 @@ async def test_unknown_keys_cause_one_fetch_per_ten_seconds(node, github, server
 
     for _ in range(5):
         github.rotate()
-        assert (await log_in(node, "ada", github)).status == 401
+        assert (await log_in(node, "ada", github)).error == OUTAGE
     assert len(server.paths) == 1
 
     advance(10)
@@ -106,8 +106,9 @@ async def test_withdrawn_key_stops_working_after_five_minutes(node, github, serv
         lambda: web.Response(status=302, headers={"Location": "/elsewhere"}),
         lambda: web.Response(text="<html>"),
         lambda: web.json_response({"keys": [], "padding": "x" * 300_000}),
+        lambda: web.json_response({"keys": []}),
     ],
-    ids=["error", "redirect", "html", "oversized"],
+    ids=["error", "redirect", "html", "oversized", "empty"],
 )
 async def test_keys_outlast_an_outage_for_an_hour(node, github, server, advance, response):
     assert (await log_in(node, "ada", github)).status == 201
@@ -147,3 +148,56 @@ async def test_removing_an_issuer_pauses_its_grants(restart, server, github, ada
     stricter = {"jwks_uri": f"{github.url}/keys", "required_claims": "environment", **server.options}
     node = await restart(**{"workload_issuer.ci": stricter})
     assert (await log_in(node, "ada", github)).error == (401, "grant_disabled")
+
+
+def listing(server, **options):
+    return {"workload_issuer.eks": {"jwks_uri": f"{server.issuer.url}/keys", **server.options, **options}}
+
+
+async def test_issuer_becomes_listed_without_a_gap(restart, server, github, ada, advance):
+    with_keys = await grant(await restart(), ada, github.grantee())
+
+    node = await restart(**listing(server))
+    [warning] = [warning async for warning in check_workloads(node.ctx)]
+    assert "pauses 1 grant " in warning
+    assert "uploaded_keys = true" in warning
+    assert (await log_in(node, "ada", github)).status == 401
+
+    node = await restart(**listing(server, uploaded_keys=True))
+    assert [warning async for warning in check_workloads(node.ctx)] == []
+    without_keys = await grant(node, ada, github.grantee(keys=[]))
+    assert grant_id(await log_in(node, "ada", github)) == with_keys["id"]
+
+    github.rotate()
+    advance(10)
+    assert grant_id(await log_in(node, "ada", github)) == without_keys["id"]
+
+    await node.delete(with_keys, token=ada.token)
+    node = await restart(**listing(server))
+    assert [warning async for warning in check_workloads(node.ctx)] == []
+    assert (await log_in(node, "ada", github)).status == 201
+
+
+async def test_cluster_that_shares_a_listed_url_stays_independent(restart, server, github, ada, advance):
+    other = Issuer(github.url, SUBJECT)
+    node = await restart(**listing(server, uploaded_keys=True))
+    await grant(node, ada, other.grantee("other"))
+    await grant(node, ada, github.grantee(keys=[]))
+
+    assert (await log_in(node, "ada", other)).status == 401
+    assert (await log_in(node, "ada", github, "other")).status == 401
+    assert (await log_in(node, "ada", other, "other")).status == 201
+
+    server.response = lambda: web.Response(status=500)
+    advance(3601)
+    assert (await log_in(node, "ada", other, "other")).status == 201
+
+
+async def test_issuer_outage_selects_no_newer_grant_with_keys(restart, server, github, ada):
+    node = await restart(**listing(server, uploaded_keys=True))
+    await grant(node, ada, github.grantee(keys=[]))
+    await grant(node, ada, github.grantee())
+    server.response = lambda: web.Response(status=500)
+
+    assert (await log_in(node, "ada", github)).error == OUTAGE
+    assert (await log_in(node, "ada", github, "unknown")).error == OUTAGE

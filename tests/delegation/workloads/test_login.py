@@ -110,12 +110,48 @@ async def test_access_token_outlives_the_workloads_token(node, granted, cluster,
     assert (await validate(node, login)).status == 200
 
 
-async def test_every_bad_token_gets_the_response_of_an_unknown_workload(node, granted, cluster):
+REASONS = {
+    "aud: ": ("default audience", "another workload", "another project", "two audiences", "no audience"),
+    "exp: ": ("expired", "no exp", "exp as text"),
+    "exp: must be within 3600 seconds after iat, not 3601": ("lives too long",),
+    "iat": ("issued later", "valid later", "no iat"),
+    "event_name: ": ("pull_request_target",),
+}
+
+
+async def test_refusal_has_a_reason_only_if_key_subject_and_claims_match(node, granted, cluster):
     unknown = await log_in(node, "ada", cluster, "unknown")
     assert unknown.error == REFUSED
+    reasons = {name: reason for reason, names in REASONS.items() for name in names}
 
     for name, secret in bad_tokens(cluster, audience(node, "ada")).items():
-        assert (await present(node, "ada", secret)).body == unknown.body, name
+        response = await present(node, "ada", secret)
+        if name in reasons:
+            assert response.error == REFUSED
+            assert response.message.startswith(f"the workload's token was refused. {reasons[name]}"), name
+        else:
+            assert response.body == unknown.body, name
+
+    assert (await log_in(node, "ada", cluster, sub="other", lifetime=7200)).body == unknown.body
+    assert (await log_in(node, "ada", Issuer(kid=cluster.kid), lifetime=7200)).body == unknown.body
+
+
+async def test_log_names_the_differing_field_and_the_request(node, granted, cluster):
+    with capture_logs() as logs:
+        response = await log_in(node, "ada", cluster, sub="other")
+
+    [entry] = [entry for entry in logs if entry["event"] == "workload_refused"]
+    assert entry["reason"].endswith(f"{granted['id']} differs in sub")
+    assert entry["request_id"] == response.headers["X-OpenStack-Request-ID"]
+
+
+async def test_boolean_claim_and_long_header_are_accepted(node, ada, cluster):
+    await grant(node, ada, cluster.grantee(claims={"protected": "true"}))
+
+    assert (await log_in(node, "ada", cluster, protected=True)).status == 201
+    assert (await log_in(node, "ada", cluster, protected="true", header={"x5c": ["A" * 4000]})).status == 201
+    for value in (False, 1, "True", [True]):
+        assert (await log_in(node, "ada", cluster, protected=value)).error == REFUSED
 
 
 async def test_claims_match_exactly(node, ada):

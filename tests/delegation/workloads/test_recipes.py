@@ -4,6 +4,7 @@ import pytest
 from keystoneauth1.exceptions import BadRequest
 from keystoneauth1.token_endpoint import Token
 from tests.delegation.commands import run
+from tests.delegation.workloads.existing_conf import convert
 from tests.delegation.workloads.harness import Issuer, log_in, serving_keys
 from tests.docs.commands import ROOT, commands
 
@@ -107,6 +108,7 @@ async def test_cluster_recipe(node, ada, monkeypatch):
     cluster = Issuer(subject="system:serviceaccount:default:backup")
     monkeypatch.setattr(Cluster, "issuer", lambda _: cluster.url)
     monkeypatch.setattr(Cluster, "keys", lambda _: [cluster.jwk])
+    monkeypatch.setattr(Cluster, "lacks_service_account", lambda *_: False)
 
     assert "Warning" not in await create(node, ada, *recipes(CLUSTERS))
 
@@ -130,3 +132,14 @@ async def test_loose_subjects_get_advice(restart, ada, tmp_path):
         assert "names no branch or tag" in await create(node, ada, f"{line} repo:a/b:environment:production")
         with pytest.raises(BadRequest, match=f"grantee_workload.subject: .*Tags in {CI}"):
             await create(node, ada, f"{line} repo:a/b:ref:refs/tags/*")
+
+
+@pytest.mark.integration
+def test_converted_cloud_conf_keeps_everything_but_the_login(tmp_path):
+    login = ["auth-url", "Username", " password ", "# password", "user-id", "trust-id", "trustee-password", "cloud"]
+    login += ["application-credential-id", "application-credential-secret", "token", "ca-file"]
+    kept = "region = one\n[LoadBalancer]\nfloating-network-id = cloud"
+
+    converted = convert("[Global]\n" + "".join(f'{key}="old"\n' for key in login) + kept, tmp_path)
+
+    assert converted.startswith(f"[Global]\n{kept}\n[Global]\nuse-clouds = true\n")

@@ -67,6 +67,53 @@ async def test_demoted_grantor_yields_until_the_role_returns(node, facts, two_gr
     assert await acting_user(node, cluster) == "ada"
 
 
+async def revoke_as(node, user):
+    return (await node.request("DELETE", "/v4/workloads/ada/csi", token=user.token)).status
+
+
+@pytest.mark.parametrize("noticed", [True, False])
+@pytest.mark.parametrize("change", ["deleted", "removed", "demoted"])
+async def test_departed_member_does_not_block_revocation(node, facts, two_grants, cluster, change, noticed):
+    assert await revoke_as(node, BOB) == 403
+
+    if change == "deleted":
+        facts.deleted.add("ada")
+    else:
+        facts.assigned["ada"] = {"reader"} if change == "demoted" else set()
+    if noticed:
+        assert await acting_user(node, cluster) == "bob"
+        facts.unreadable.add("ada")
+
+    assert await revoke_as(node, BOB) == 204
+
+    for changes in (facts.deleted, facts.assigned, facts.unreadable):
+        changes.clear()
+    assert (await log_in(node, "ada", cluster)).error == (401, "unauthorized")
+
+
+async def test_only_a_members_own_login_deletes_an_orphaned_grant(node, facts, two_grants, cluster):
+    facts.unreadable.add("ada")
+    assert await revoke_as(node, BOB) == 503
+
+    facts.unreadable.clear()
+    facts.assigned |= {"ada": {"reader"}, "reader": {"reader"}}
+    workload = (await log_in(node, "ada", cluster)).headers["X-Subject-Token"]
+    tokens = (member("reader").token, member("bob", "other").token, workload, BOB.token)
+
+    assert [(await node.delete(two_grants[0], token=token)).status for token in tokens] == [404, 404, 403, 204]
+
+
+async def test_takeover_does_not_widen_the_default_roles(node, facts, ada, cluster):
+    await grant(node, ada, Issuer().grantee(), role_ids=["reader"])
+    await grant(node, BOB, cluster.grantee())
+
+    assert (await grant(node, BOB, cluster.grantee(subject="other")))["role_ids"] == ["member", "reader"]
+    assert (await grant(node, BOB, cluster.grantee(), role_ids=["member"]))["role_ids"] == ["member"]
+
+    facts.deleted.add("ada")
+    assert [role["name"] for role in (await log_in(node, "ada", cluster))["token"]["roles"]] == ["reader"]
+
+
 async def test_outage_selects_no_other_grant(node, facts, two_grants, cluster):
     facts.unreadable.add("ada")
 

@@ -19,7 +19,9 @@ if TYPE_CHECKING:
 
 
 @click.command()
-@click.argument("grantee", help="Client ID or display name of the service whose SVID is used, such as Heat.")
+@click.argument(
+    "grantee", required=False, help="Client ID or display name of the service whose SVID is used, such as Heat."
+)
 @click.option("--svid-cert", default="/run/svid/svid.pem", help="Path of that service's X.509-SVID.")
 @click.option("--svid-key", default="/run/svid/svid.key", help="Path of its private key.")
 @click.option("--bundle", default="/run/svid/bundle.pem", help="Path of the trust bundle.")
@@ -27,19 +29,26 @@ if TYPE_CHECKING:
 @output_option
 @with_cloud
 def check_services(
-    cloud: Cloud, grantee: str, svid_cert: str, svid_key: str, bundle: str, skip: tuple[str, ...], output: str
+    cloud: Cloud, grantee: str | None, svid_cert: str, svid_key: str, bundle: str, skip: tuple[str, ...], output: str
 ) -> None:
     """Try a delegated token at every service.
 
     Creates a grant on your project, redeems it with the SVID, sends reads to the endpoints of the catalog, and deletes
     the grant. Exits with status 1 unless every service works as it does with your own token.
 
+    Without GRANTEE, it grants to a temporary workload. That needs workloads.uploaded_keys, but no SVID.
+
     Example:  moorage delegation check-services Heat --os-cloud member
     """
     from moorage.delegation.admin import service_checks
-    from moorage.delegation.admin.trial_token import SvidFiles, trial_token
+    from moorage.delegation.admin.trial_token import SvidFiles, trial_token, workload_trial_token
 
-    with trial_token(cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle)) as token:
+    if grantee is None:
+        trial = workload_trial_token(cloud)
+    else:
+        trial = trial_token(cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle))
+
+    with trial as token:
         results = service_checks.check_services(cloud, token, skip)
         rows = [asdict(check) | verdict._asdict() for check, verdict in results]
 
@@ -53,6 +62,6 @@ def check_services(
 
     if faults:
         names = ", ".join(sorted({row["service"] for row in faults}))
-        raise RefusedError(names, "not ready for delegated tokens", "Fix this before you move any trust")
+        raise RefusedError(names, "not ready for delegated tokens", "Fix this before you move any trust or workload")
     if not any(row["result"] == "ok" for row in rows):
         raise RefusedError("catalog", "no service was tried", "Check --skip, and your login's region and interface")

@@ -18,6 +18,7 @@ from moorage.openstack.clouds import open_cloud
 from moorage.openstack.identity.requests import quoted
 
 from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
+from .service_checks import log_in, read_status
 
 SERVICE_TYPE: Final = "delegation"
 
@@ -43,15 +44,10 @@ class Cloud:
         return dict(catalog.get_endpoints_data(interface=interface, region_name=self._region.get_region_name() or None))
 
     def status_of(self, url: str, token: str) -> int | None:
-        """Send a GET request with another token. Return its status, or None if there is no response."""
-        headers = {"X-Auth-Token": token}
-        try:
-            response = self._session.get(
-                url, headers=headers, authenticated=False, redirect=False, raise_exc=False, allow_reauth=False
-            )
-        except exceptions.ClientException:
-            return None
-        return response.status_code
+        return read_status(self._session, url, token)
+
+    def log_in_as_workload(self, name: str, token: str) -> str:
+        return log_in(self._session, self._delegation_url(), self.project_id(), name, token)
 
     def is_system_scoped(self) -> bool:
         return bool(self._region.auth.get("system_scope"))
@@ -60,7 +56,7 @@ class Cloud:
         self, method: str, *path: str, body: JsonObject | None = None, query: JsonObject | None = None
     ) -> JsonObject:
         """Call the delegation API. `path` are the segments after /v4."""
-        base = (self._endpoint or self._catalog_url(SERVICE_TYPE)).rstrip("/").removesuffix("/v4")
+        base = self._delegation_url()
         return self._send(method, f"{base}/v4", path, body, query, headers={"X-Include-Workloads": "true"})
 
     def collect(self, collection: str, *path: str, query: JsonObject | None = None) -> list[JsonObject]:
@@ -117,6 +113,9 @@ class Cloud:
 
     def read_heat(self, *path: str, query: JsonObject | None = None) -> JsonObject:
         return self._send("GET", self._catalog_url("orchestration").rstrip("/"), path, query=query)
+
+    def _delegation_url(self) -> str:
+        return (self._endpoint or self._catalog_url(SERVICE_TYPE)).rstrip("/").removesuffix("/v4")
 
     def _catalog_url(self, service_type: str) -> str:
         region = self._region

@@ -1,12 +1,16 @@
-"""Get a delegated token as a service would, from a grant that is deleted afterwards."""
+"""Get a delegated token as a service or a workload would, from a grant that is deleted afterwards."""
 
 from __future__ import annotations
 
+import time
+import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from typing import Final, NamedTuple
 
+from joserfc import jwt
+from joserfc.jwk import ECKey
 from keystoneauth1.exceptions import ClientException
 from keystoneauth1.session import Session
 
@@ -22,6 +26,7 @@ from .cloud import Cloud
 _LIFETIME: Final = 900
 """Seconds. The grant expires by itself if the command is killed."""
 _TIMEOUT: Final = 60
+_TRIAL_ISSUER: Final = "urn:moorage:check-services"
 
 
 class SvidFiles(NamedTuple):
@@ -34,18 +39,39 @@ class SvidFiles(NamedTuple):
 def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles) -> Iterator[str]:
     _check_files(svid)
 
-    request = {
-        "project_id": cloud.project_id(),
-        "grantee_client_id": service["client_id"],
-        "description": "Temporary, for `moorage delegation check-services`",
-    }
+    request = {"grantee_client_id": service["client_id"]}
     limit = service["max_grant_lifetime"]
     if limit is None or limit > 2 * _LIFETIME:  # otherwise the service's own limit applies
-        request["expires_at"] = (utcnow() + timedelta(seconds=_LIFETIME)).isoformat()
+        request["expires_at"] = _expiry()
 
-    grant = cloud.request("POST", "service-grants", body={"service_grant": request})["service_grant"]
-    try:
+    with _temporary_grant(cloud, request) as grant:
         yield _redeem(cloud, grant, svid)
+
+
+@contextmanager
+def workload_trial_token(cloud: Cloud) -> Iterator[str]:
+    """Act as the workload's issuer, with a key that exists only in this process."""
+    name = f"check-services-{uuid.uuid4().hex[:8]}"
+    key = ECKey.generate_key("P-256", {"kid": name})
+    grantee = {"name": name, "issuer": _TRIAL_ISSUER, "subject": name, "keys": [key.as_dict(private=False)]}
+
+    with _temporary_grant(cloud, {"grantee_workload": grantee, "expires_at": _expiry()}) as grant:
+        now = int(time.time())
+        claims = {"iss": _TRIAL_ISSUER, "sub": name, "aud": grant["links"]["workload"], "iat": now, "exp": now + 60}
+        yield cloud.log_in_as_workload(name, jwt.encode({"alg": "ES256", "kid": name}, claims, key))
+
+
+def _expiry() -> str:
+    return (utcnow() + timedelta(seconds=_LIFETIME)).isoformat()
+
+
+@contextmanager
+def _temporary_grant(cloud: Cloud, fields: JsonObject) -> Iterator[JsonObject]:
+    request = {"project_id": cloud.project_id(), "description": "Temporary, for `moorage delegation check-services`"}
+
+    grant = cloud.request("POST", "service-grants", body={"service_grant": request | fields})["service_grant"]
+    try:
+        yield grant
     finally:
         cloud.request("DELETE", "service-grants", grant["id"])
 

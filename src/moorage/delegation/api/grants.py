@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from datetime import datetime
 
+import orjson
 from aiohttp import web
 
 from moorage.core.meta import JsonObject
@@ -13,6 +14,8 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import invalid_request
 from moorage.delegation.grants import creation, models, operations
 from moorage.delegation.grants.models import GrantCreateBody, GrantQuery, PausedReason
+from moorage.delegation.workloads.comparison import ComparisonBody, compare
+from moorage.delegation.workloads.models import WorkloadId
 
 from .requests import LISTENER, read_json, read_query, user, user_or_service
 from .responses import json_response, page_response
@@ -79,6 +82,16 @@ async def delete_grant(ctx: Context, request: web.Request) -> web.Response:
     """Revoke a grant, as its grantor, its grantee or an administrator."""
     await operations.delete_grant(ctx, await user_or_service(ctx, request), request.match_info["grant_id"])
     return web.Response(status=204)
+
+
+async def compare_token(ctx: Context, request: web.Request) -> web.Response:
+    """Compare a token's claims and key ID with the grants of a workload that the caller can see. Changes nothing."""
+    body = await read_json(request, ComparisonBody)
+    workload = WorkloadId(request.match_info["project_id"], request.match_info["workload_name"])
+
+    comparison = await compare(ctx, await user(ctx, request), workload, body.unsigned_token)
+    # Pydantic serializes this, because a claim can be an integer that is too large for orjson.
+    return json_response({"comparison": orjson.Fragment(comparison.to_bytes())})
 
 
 async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Grant]) -> list[JsonObject]:

@@ -23,6 +23,7 @@ from moorage.delegation.grants.trusts import TrustCreateBody
 from moorage.delegation.models import ID_PATTERN, SERVICE_TYPE_PATTERN, Record
 from moorage.delegation.tokens.operations import OperationRevocationBody
 from moorage.delegation.tokens.rotation import ConfirmBody, KeyStatus, RotateBody
+from moorage.delegation.workloads.comparison import Comparison, ComparisonBody
 from moorage.delegation.workloads.models import NAME_PATTERN
 
 from . import clients, ec2, facade, grants, health, keys, passthrough, tokens, trusts, workloads
@@ -59,6 +60,7 @@ WELL_KNOWN: Final = "/.well-known/oauth-authorization-server"
 _DOMAIN: Final = "/v4/oauth2/{domain_id}"
 _CLIENTS: Final = _DOMAIN + "/clients"
 _GRANTS: Final = "/v4/service-grants"
+_WORKLOAD: Final = "/v4/workloads/{project_id}/{workload_name}"
 _EC2: Final = "/v3/users/{user_id}/credentials/OS-EC2"
 _TRUSTS: Final = "/services/{service_type}/v3/OS-TRUST/trusts"
 _GRANT: Final = ("service_grant", grants.Grant)
@@ -104,7 +106,8 @@ API: Final = (
     Route("GET", _GRANTS, grants.list_grants, query=GrantQuery, result=("service_grants", list[grants.Grant])),
     Route("GET", _GRANTS + "/{grant_id}", grants.show_grant, "token or SVID", result=_GRANT),
     Route("DELETE", _GRANTS + "/{grant_id}", grants.delete_grant, "token or SVID", status=204),
-    Route("DELETE", "/v4/workloads/{project_id}/{workload_name}", workloads.delete_workload, status=204),
+    Route("DELETE", _WORKLOAD, workloads.delete_workload, status=204),
+    Route("POST", _WORKLOAD + "/compare", grants.compare_token, body=ComparisonBody, result=("comparison", Comparison)),
     Route("POST", "/v4/operation-revocations", tokens.revoke_operations, status=204, body=OperationRevocationBody),
     *_FACADE,
     *(replace(route, path="/services/{service_type}" + route.path.rstrip("/")) for route in _FACADE),

@@ -8,8 +8,9 @@ import structlog
 from aiohttp import web
 
 from moorage.delegation import metrics
+from moorage.delegation.audit.events import request_id
 from moorage.delegation.context import Context
-from moorage.delegation.errors import ApiError
+from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.grants import operations
 from moorage.delegation.ratelimit import Limit
 from moorage.delegation.tokens.signing import IssuedToken
@@ -51,7 +52,7 @@ async def log_in(ctx: Context, request: web.Request, body: Any) -> IssuedToken:
         metrics.WORKLOAD_LOGINS.labels(error.code).inc()
         if error.status == 401:
             _log_refusal(ctx, workload, error)
-        if limits and error.status < 500:
+        if limits and not isinstance(error, Unavailable):
             await limits.delay_refusal()
         raise
 
@@ -99,4 +100,4 @@ def _log_refusal(ctx: Context, workload: WorkloadId | None, error: ApiError) -> 
         return
 
     reason = error.reason if isinstance(error, login.TokenRefused) else str(error)
-    _log.info("workload_refused", workload=workload and str(workload), reason=reason)
+    _log.info("workload_refused", workload=workload and str(workload), reason=reason, request_id=request_id.get())

@@ -126,6 +126,31 @@ async def _reduce_access(
     return replace(access, roles=roles) if roles else Refusal("role_above_ceiling")
 
 
+async def preview_access(ctx: Context, grant: Grant) -> Access | Refusal:
+    """Like `granted_access` for a workload's grant, but start no grace period and disable nothing."""
+    if refusal := check_record(grant, time.time()):
+        return refusal
+
+    reading = await _read_access(ctx, grant, (), await ctx.keystone.implied_roles.get())
+    return reading.result
+
+
+async def is_orphaned(ctx: Context, grant: Grant) -> bool:
+    """Whether a workload's grant can never work again, or its grantor has left the project."""
+    if check_record(grant, time.time()):
+        return True
+
+    # The stored state is not enough, because no login checks a standby grant.
+    try:
+        access = await ctx.keystone.access(grant.subject)
+    except Unavailable:
+        if grant.loss:
+            return True
+        raise
+
+    return not (access.enabled and await may_grant_to_workloads(ctx, grant.subject, access.roles))
+
+
 async def may_grant_to_workloads(ctx: Context, user: UserOnProject, stored_roles: Roles) -> bool:
     """Ask the policy about the user's stored roles, not about those of a token."""
     grantor = Caller(

@@ -190,7 +190,7 @@ class GrantCreate(RequestBody):
     grantee_user_id: Name | None = None
     grantee_workload: WorkloadRequest | None = Field(default=None, exclude=True)
     roles: Annotated[tuple[RoleReference, ...], Field(min_length=1, max_length=100)] | None = None
-    """Defaults to all of the caller's roles that the grantee may hold."""
+    """Defaults to all of the caller's roles that the grantee may hold, within those of a workload's older grant."""
     role_ids: Annotated[tuple[Name, ...], Field(min_length=1, max_length=100)] | None = Field(
         default=None, exclude=True
     )

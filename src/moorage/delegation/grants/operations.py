@@ -20,6 +20,7 @@ from moorage.delegation.tokens.validation import caller_from_claims
 from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId
 from moorage.delegation.workloads.rules import paused_reason, within_ceiling
 
+from .lifecycle import is_orphaned, may_grant_to_workloads
 from .models import Grant, GrantQuery, PausedReason, Status
 from .repository import ALL_GRANTS, index
 from .rules import check_client, check_record, is_within_boundary
@@ -43,7 +44,7 @@ async def grantee_clients(ctx: Context, grants: Sequence[Grant]) -> dict[str, Cl
 async def paused_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
     """Return by grant ID why an enabled grant cannot be redeemed. A loss comes first, since it can become permanent."""
     losses = {grant.id: grant.loss.paused_reason for grant in grants if grant.enabled and grant.loss}
-    return {**await _client_reasons(ctx, grants), **await _workload_reasons(ctx, grants), **losses}
+    return {**await _client_reasons(ctx, grants), **await workload_reasons(ctx, grants), **losses}
 
 
 async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
@@ -61,7 +62,7 @@ async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, Pa
     return {id: reason for id, reason in reasons.items() if reason != "role_above_ceiling"}
 
 
-async def _workload_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
+async def workload_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
     """These follow the configuration."""
     reasons: dict[str, PausedReason | None] = {}
     above_ceiling = []
@@ -83,6 +84,14 @@ async def _workload_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, 
     return reasons
 
 
+async def show_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> list[Grant]:
+    """Return the visible grants that a login considers, in its order."""
+    grants = [grant for grant in await ctx.grants.of_workload(workload) if await _is_visible(ctx, caller, grant)]
+    if not grants:
+        raise not_found("workload")
+    return grants
+
+
 async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> None:
     in_project = ctx.grants.each(index("workload_project_id", workload.project_id))
     grants = [grant async for grant in in_project if grant.workload == workload]
@@ -90,7 +99,7 @@ async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) ->
         raise not_found("workload")
 
     for grant in grants:
-        await ctx.policy.enforce_change("service_grant:delete", caller, grant.attributes())
+        await _authorize_deletion(ctx, caller, grant)
 
     for grant in grants:
         try:
@@ -102,8 +111,26 @@ async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) ->
 
 async def delete_grant(ctx: Context, caller: Caller, grant_id: str) -> None:
     grant = await _require_visible(ctx, caller, await ctx.grants.get(grant_id))
-    await ctx.policy.enforce_change("service_grant:delete", caller, grant.attributes())
+    await _authorize_deletion(ctx, caller, grant)
     await _delete(ctx, caller, grant, grant.audit_details(caller.spiffe_id))
+
+
+async def _authorize_deletion(ctx: Context, caller: Caller, grant: Grant) -> None:
+    target = grant.attributes()
+    if await _stands_in_for_grantor(ctx, caller, grant):
+        target["grantor_user_id"] = caller.user_id
+
+    await ctx.policy.enforce_change("service_grant:delete", caller, target)
+
+
+async def _stands_in_for_grantor(ctx: Context, caller: Caller, grant: Grant) -> bool:
+    """A member may delete an orphaned grant like their own. If it stayed, its grantor's return could resume it."""
+    if not grant.workload or caller.project_id != grant.target.project_id:
+        return False
+    if await ctx.policy.allows("service_grant:delete", caller, grant.attributes()):
+        return False
+
+    return await may_grant_to_workloads(ctx, caller.subject, caller.roles) and await is_orphaned(ctx, grant)
 
 
 async def delete_own_grant(ctx: Context, claims: Claims) -> None:

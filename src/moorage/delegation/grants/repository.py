@@ -147,6 +147,10 @@ class GrantRepository:
                 if grant := await self.get(entry.key.removeprefix(space + prefix)):
                     yield grant
 
+    async def to_workloads(self) -> AsyncIterator[Grant]:
+        async for entry in iterate(self._store, _WORKLOAD_SPACE + ALL_GRANTS):
+            yield Grant.model_validate_json(entry.value)
+
     async def of_workload(self, workload: WorkloadId) -> list[Grant]:
         """Return a workload's enabled grants, oldest first, and then the one that was disabled last."""
         listed = await self._workload_grants(workload)

@@ -14,7 +14,7 @@ from pydantic import BaseModel, ValidationError
 
 from moorage.core.errors import ExternalError, InputError
 from moorage.delegation.config import WorkloadIssuer
-from moorage.delegation.errors import Unavailable
+from moorage.delegation.errors import ApiError, Unavailable
 from moorage.http.endpoint import read_response
 from moorage.http.errors import HttpError, translate_errors
 from moorage.http.tls import client_context
@@ -69,9 +69,11 @@ class IssuerKeys:
         self._failure = ""
 
     async def find(self, kid: str) -> PublicKey | None:
-        """Raise Unavailable if the keys are too old, or if `kid` may be a new key that could not be fetched."""
+        """Raise a 503 error if the keys are too old, or if `kid` may be a new key that could not be fetched."""
+        is_throttled = False
         if kid not in self._keys or _age(self._fetched_at) >= REFRESH_AGE:
             attempt = self._start_attempt()
+            is_throttled = attempt.done()
             # During an outage, logins with a known key do not wait for the next timeout.
             if not (self._failure and self._is_usable(kid)):
                 await asyncio.wait([attempt])
@@ -80,17 +82,26 @@ class IssuerKeys:
             return self._keys[kid]
         if self._failure:
             raise Unavailable("a workload issuer", self._failure)
+        if is_throttled:  # not Unavailable, which is logged as an outage although anyone can cause this
+            wait = max(1, math.ceil(MIN_FETCH_INTERVAL - _age(self._attempted_at)))
+            message = "the issuer did not publish the token's key a few seconds ago; retry later"
+            raise ApiError(503, "temporarily_unavailable", message, retry_after=wait)
         return None
 
     async def refresh(self) -> int:
         """Fetch the keys and return their number. On failure, keep the previous ones and raise ExternalError."""
         try:
             with translate_errors():
-                self._keys = parse_key_set(await self._download())
+                keys = parse_key_set(await self._download())
         except (OSError, ValueError, HttpError) as error:
             reason = str(error).rstrip(".") or type(error).__name__
             raise ExternalError(f"{self._section}.jwks_uri", reason, "Check the URL, ca_file and the proxy") from None
 
+        if not keys:  # a working issuer always has one
+            self._failure = f"{self._section}.jwks_uri: has no key for RS256 or ES256"
+            return 0
+
+        self._keys = keys
         self._fetched_at = time.time()
         self._failure = ""
         return len(self._keys)

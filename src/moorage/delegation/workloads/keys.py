@@ -11,12 +11,19 @@ from joserfc.jwk import ECKey, RSAKey
 from joserfc.util import base64_to_int
 
 from .models import PublicKey
+from .tokens import MAX_LENGTH
 
 _RSA_BITS: Final = range(2048, 4097)
 _RSA_EXPONENT: Final = 65537
 """The only one in use. A huge exponent would make every verification expensive."""
+
+
+class _Registry(jws.JWSRegistry):
+    max_header_length = MAX_LENGTH  # the default has no room for a certificate chain in x5c
+
+
 _REGISTRIES: Final = {
-    algorithm: jws.JWSRegistry(algorithms=[algorithm], strict_check_header=False) for algorithm in ("RS256", "ES256")
+    algorithm: _Registry(algorithms=[algorithm], strict_check_header=False) for algorithm in ("RS256", "ES256")
 }
 
 

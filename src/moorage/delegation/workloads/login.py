@@ -9,7 +9,6 @@ from typing import Final
 
 from moorage.delegation.audit.events import Event
 from moorage.delegation.clients.authentication import use_assertion
-from moorage.delegation.config import DEFAULT_WORKLOAD_TOKEN_LIFETIME
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.grants.models import Grant
@@ -21,24 +20,26 @@ from moorage.delegation.tokens.redemption import authorize_grant, issue_for_gran
 from moorage.delegation.tokens.request import RedemptionRequest
 from moorage.delegation.tokens.signing import IssuedToken
 
+from .comparison import differences
 from .keys import is_signed_by
 from .models import WorkloadGrantee, WorkloadId
-from .rules import is_svid_subject, svid_issuer
+from .rules import is_svid_subject, max_token_lifetime, svid_issuer
 from .tokens import WorkloadToken, parse_token
 
 _PROJECT_REFUSAL_LIMIT: Final = Limit(5 * REFUSAL_LIMIT.burst, 5 * REFUSAL_LIMIT.per_minute)
 """Audited refusals of all workloads of a project, whose members can add workloads at will."""
+_REFUSED: Final = "the workload's token was refused"
 _REFUSAL: Final = (
-    "the workload's token was refused. A grant of this workload must have its issuer, subject, claims and key."
-    " Its only audience must be the workload's URL, and it must be unexpired and not live longer than the cloud allows"
+    f"{_REFUSED}. A grant of this workload must have its issuer, subject, claims and key."
+    " A member of the project can compare them with `openstack service grant check`"
 )
 
 
 class TokenRefused(ApiError):
-    """The same response for every unacceptable token, so that it reveals nothing about grants. `reason` is logged."""
+    """`reason` is logged. It could reveal a grant, so the caller gets it only if key, subject and claims `matched`."""
 
-    def __init__(self, reason: str) -> None:
-        super().__init__(401, "unauthorized", _REFUSAL)
+    def __init__(self, reason: str, *, matched: bool = False) -> None:
+        super().__init__(401, "unauthorized", f"{_REFUSED}. {reason}" if matched else _REFUSAL)
         self.reason = reason
 
 
@@ -56,8 +57,6 @@ async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken
     if ctx.rollback.detected:
         await ctx.rollback.check()
     grants = await _accepting_grants(ctx, workload, token)
-    if not grants:
-        raise TokenRefused("no grant has the token's issuer, subject, claims and key")
 
     try:
         assertion = await _check_validity(ctx, workload, token)
@@ -72,19 +71,51 @@ async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken
 
 
 async def _accepting_grants(ctx: Context, workload: WorkloadId, token: WorkloadToken) -> list[Grant]:
+    """Return at least one grant, or raise."""
     # This comes first, so that an issuer's outage does not reveal whether the workload has grants.
-    shared_issuer = await _verified_shared_issuer(ctx, token)
-
-    def accepts(grantee: WorkloadGrantee) -> bool:
-        if grantee.keys:
-            keys = [key for key in grantee.keys if key.kid == token.key_id]
-            is_authentic = any(is_signed_by(token.text, key) for key in keys) and token.issuer == grantee.issuer
-        else:
-            is_authentic = grantee.issuer == shared_issuer
-        return is_authentic and token.has_claims_of(grantee)
+    try:
+        shared_issuer = await _verified_shared_issuer(ctx, token)
+    except ApiError:
+        if accepting := await _accepting_without_issuer(ctx, workload, token):
+            return accepting
+        raise
 
     grants = await ctx.grants.of_workload(workload)
-    return [grant for grant in grants if isinstance(grant.grantee, WorkloadGrantee) and accepts(grant.grantee)]
+    if accepting := [grant for grant in grants if _accepts(grant, token, shared_issuer)]:
+        return accepting
+
+    causes = ["no grant has the token's issuer, subject, claims and key"]
+    for grant in grants:
+        field = next((difference.field for difference in differences(token, grant, ctx.config)), "the signing key")
+        causes.append(f"{grant.id} differs in {field}")
+    raise TokenRefused("; ".join(causes))
+
+
+async def _accepting_without_issuer(ctx: Context, workload: WorkloadId, token: WorkloadToken) -> list[Grant]:
+    """A grant that carries its keys works during its listed issuer's outage."""
+    listed = ctx.config.listed_issuer(token.issuer)
+    if not (listed and listed.uploaded_keys):
+        return []
+
+    accepting = []
+    for grant in await ctx.grants.of_workload(workload):
+        if _accepts(grant, token, None):
+            accepting.append(grant)
+        elif _accepts(grant, token, token.issuer):
+            break  # this grant may well accept the token, and a newer one would change the workload's user
+    return accepting
+
+
+def _accepts(grant: Grant, token: WorkloadToken, shared_issuer: str | None) -> bool:
+    grantee = grant.grantee
+    assert isinstance(grantee, WorkloadGrantee)
+
+    if grantee.keys:
+        keys = [key for key in grantee.keys if key.kid == token.key_id]
+        is_authentic = any(is_signed_by(token.text, key) for key in keys) and token.issuer == grantee.issuer
+    else:
+        is_authentic = grantee.issuer == shared_issuer
+    return is_authentic and token.has_claims_of(grantee)
 
 
 async def _verified_shared_issuer(ctx: Context, token: WorkloadToken) -> str | None:
@@ -114,12 +145,10 @@ async def _check_validity(ctx: Context, workload: WorkloadId, token: WorkloadTok
         except Unavailable:
             raise
         except ApiError as error:
-            raise TokenRefused(str(error)) from None
+            raise TokenRefused(str(error), matched=True) from None
 
-    listed = ctx.config.listed_issuer(token.issuer)
-    max_lifetime = listed.max_token_lifetime if listed else DEFAULT_WORKLOAD_TOKEN_LIFETIME
-    if problem := token.problem(audience, max_lifetime, time.time()):
-        raise TokenRefused(problem)
+    if problems := list(token.problems(audience, max_token_lifetime(token.issuer, ctx.config), time.time())):
+        raise TokenRefused(". ".join(problems), matched=True)
     return None
 
 

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from moorage.delegation.config import ISSUER_PRESETS, SPIFFE_ISSUER_NAME, Config, WorkloadOptions
+from moorage.delegation.config import (
+    DEFAULT_WORKLOAD_TOKEN_LIFETIME,
+    ISSUER_PRESETS,
+    SPIFFE_ISSUER_NAME,
+    Config,
+    WorkloadOptions,
+)
 from moorage.delegation.errors import invalid_request
 from moorage.delegation.identity.models import Roles
 from moorage.delegation.spiffe.ids import parse_id
@@ -13,6 +19,7 @@ from .keys import load_key
 from .models import WorkloadGrantee, WorkloadRequest
 
 MAX_GRANTS_PER_NAME: Final = 5
+_NESTED_CLAIM: Final = "kubernetes.io"
 _REGISTERED_CLAIMS: Final = ("iss", "sub", "aud", "exp", "iat", "nbf", "jti")
 
 
@@ -40,6 +47,11 @@ def paused_reason(grantee: WorkloadGrantee, config: Config) -> Literal["workload
     if not config.workloads.enabled:
         return "workloads_off"
     return "issuer_not_accepted" if _issuer_problem(grantee, config) else None
+
+
+def max_token_lifetime(issuer: str, config: Config) -> int:
+    listed = config.listed_issuer(issuer)
+    return listed.max_token_lifetime if listed else DEFAULT_WORKLOAD_TOKEN_LIFETIME
 
 
 def within_ceiling(roles: Roles, options: WorkloadOptions) -> Roles:
@@ -107,7 +119,7 @@ def _uploaded_keys_problem(grantee: WorkloadGrantee, config: Config) -> str | No
         return "keys: this cloud accepts only the issuers that it lists (workloads.uploaded_keys); leave them out"
 
     # Otherwise a grant could skip a shared issuer's required claims, or pose as that issuer in the audit log.
-    shared = [issuer.url for issuer in config.workload_issuer.values()]
+    shared = [issuer.url for issuer in config.workload_issuer.values() if not issuer.uploaded_keys]
     shared += [preset.url for preset in ISSUER_PRESETS.values()]
     if grantee.issuer.lower().rstrip("/") in (url.lower().rstrip("/") for url in shared):
         return "keys: the cloud fetches a shared issuer's keys itself, once an administrator lists it; leave them out"
@@ -115,6 +127,9 @@ def _uploaded_keys_problem(grantee: WorkloadGrantee, config: Config) -> str | No
 
 
 def _claims_problem(grantee: WorkloadGrantee) -> str | None:
+    if any(name.startswith(_NESTED_CLAIM) for name in grantee.claims):
+        return f"claims: only top-level values match, and {_NESTED_CLAIM} is an object; rely on the subject instead"
+
     registered = [name for name in _REGISTERED_CLAIMS if name in grantee.claims]
     return f"claims: {registered[0]} has a rule of its own; leave it out" if registered else None
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -59,27 +60,34 @@ class WorkloadToken:
     claims: JsonObject = field(repr=False)
 
     def has_claims_of(self, grantee: WorkloadGrantee) -> bool:
-        required = grantee.claims.items()
-        return self.subject == grantee.subject and all(_text(self.claims.get(name)) == text for name, text in required)
+        return not self.differing_claims(grantee)
 
-    def problem(self, audience: str, max_lifetime: int, now: float) -> str | None:
-        """Return the rule for OIDC tokens that this one breaks."""
+    def differing_claims(self, grantee: WorkloadGrantee) -> dict[str, str]:
+        """Return the grant's value of each claim that the token does not match, including the subject."""
+        required = {"sub": grantee.subject, **grantee.claims}
+        return {name: text for name, text in required.items() if _text(self.claims.get(name)) != text}
+
+    def problems(self, audience: str, max_lifetime: int, now: float) -> Iterator[str]:
+        """Yield the rules for OIDC tokens that this one breaks."""
         try:
             validity = _Validity.model_validate(self.claims)
         except ValidationError as error:
-            return describe(error)
+            yield describe(error)
+            return
 
         if validity.aud not in (audience, [audience]):
-            return f"aud: must be {audience} alone"
+            yield f"aud: must be {audience} alone"
         if validity.exp <= now - MAX_CLOCK_SKEW:
-            return "exp: has passed"
+            yield "exp: has passed"
         if max(validity.iat, validity.nbf) > now + MAX_CLOCK_SKEW:
-            return "iat or nbf: is in the future"
+            yield "iat or nbf: is in the future"
         if not 0 < validity.exp - validity.iat <= max_lifetime:
-            return f"exp: must be within {max_lifetime} seconds after iat"
+            yield (
+                f"exp: must be within {max_lifetime} seconds after iat, not {validity.exp - validity.iat:.0f};"
+                " lower the job's timeout or the pod's expirationSeconds"
+            )
         if self.claims.get("event_name") == "pull_request_target":
-            return "event_name: pull_request_target is refused, because anyone who opens a pull request starts it"
-        return None
+            yield "event_name: pull_request_target is refused, because anyone who opens a pull request starts it"
 
     def audit_details(self) -> JsonObject:
         found = {name: _text(_lookup(self.claims, path)) for name, path in _AUDITED_CLAIMS.items()}
@@ -108,5 +116,7 @@ def _lookup(value: object, path: tuple[str, ...]) -> object:
 
 
 def _text(value: object) -> str | None:
-    """Issuers write a numeric ID as a string or as a number."""
+    """Issuers write numbers and booleans with or without quotes."""
+    if isinstance(value, bool):
+        return "true" if value else "false"
     return str(value) if type(value) in (str, int) else None

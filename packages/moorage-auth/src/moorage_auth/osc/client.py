@@ -30,7 +30,8 @@ class Workload(NamedTuple):
 class Client:
     def __init__(self, session: Session, endpoint: str) -> None:
         self.session = session
-        self._base = endpoint.rstrip("/").removesuffix("/v4") + "/v4"
+        self.endpoint = endpoint.rstrip("/").removesuffix("/v4")
+        self._base = f"{self.endpoint}/v4"
 
     def lookup(self, grants: Json | None = None) -> Lookup:
         return Lookup(self.session, self._list, grants)
@@ -40,7 +41,7 @@ class Client:
 
     def own_roles(self) -> dict[str, str]:
         """The names of the token's roles by ID."""
-        url = f"{self._base.removesuffix('/v4')}/v3/auth/tokens?nocatalog"
+        url = f"{self.endpoint}/v3/auth/tokens?nocatalog"
         token = self.session.get(url, headers={"X-Subject-Token": self.session.get_token() or ""}).json()["token"]
         return {role["id"]: role["name"] for role in token.get("roles", ())}
 
@@ -66,12 +67,19 @@ class Client:
         return list(self.grants(project_id=workload.project_id, workload=workload.name, enabled="true"))
 
     def delete_workload(self, workload: Workload) -> None:
-        path = "/".join(quote(part, safe="") for part in workload)
-        _confirm(self.session.delete(f"{self._base}/workloads/{path}"))
+        _confirm(self.session.delete(self._workload_url(workload)))
+
+    def compare_token(self, workload: Workload, unsigned_token: str) -> Json:
+        url = f"{self._workload_url(workload)}/compare"
+        return dict(self.session.post(url, json={"unsigned_token": unsigned_token}, log=False).json()["comparison"])
 
     def revoke_operations(self, **fields: str | None) -> None:
         body = {"operation_revocation": {name: value for name, value in fields.items() if value is not None}}
         _confirm(self.session.post(f"{self._base}/operation-revocations", json=body))
+
+    def _workload_url(self, workload: Workload) -> str:
+        path = "/".join(quote(part, safe="") for part in workload)
+        return f"{self._base}/workloads/{path}"
 
     def _grant_url(self, grant_id: str) -> str:
         return f"{self._base}/service-grants/{quote(grant_id, safe='')}"

@@ -16,6 +16,10 @@ from .keys import public_keys
 
 _DISCOVERY = "/.well-known/openid-configuration"
 _KEYS = "/openid/v1/jwks"
+_NO_DISCOVERY = (
+    f"--kubeconfig: the cluster does not serve {_DISCOVERY}, which needs an https URL as its first"
+    " --service-account-issuer. Set that on the API servers, or use --issuer, --subject and --keys."
+)
 
 
 @dataclass(frozen=True)
@@ -25,13 +29,25 @@ class Cluster:
 
     def issuer(self) -> str:
         try:
-            return str(json.loads(self._get(_DISCOVERY))["issuer"])
+            document = self._get(_DISCOVERY)
+        except CommandError:
+            if self._try_kubectl(["auth", "can-i", "get", _DISCOVERY]) is not None:
+                raise CommandError(_NO_DISCOVERY) from None
+            raise
+
+        try:
+            return str(json.loads(document)["issuer"])
         except (LookupError, TypeError, ValueError):
             raise CommandError(f"--kubeconfig: {_DISCOVERY} names no issuer. Check the server's address.") from None
 
     def keys(self) -> list[Json]:
         """The advertised `jwks_uri` is never used, because the kubeconfig does not vouch for that host."""
         return public_keys(self._get(_KEYS), f"--kubeconfig: {_KEYS}")
+
+    def lacks_service_account(self, namespace: str, name: str) -> bool:
+        """False if the user may not read it."""
+        options = [f"--namespace={namespace}", "--ignore-not-found", "--output=name"]
+        return self._try_kubectl(["get", f"serviceaccount/{name}", *options]) == b""
 
     @cached_property
     def _server(self) -> SplitResult:
@@ -55,6 +71,13 @@ class Cluster:
             f"kubectl could not read {path}. The cluster must be reachable, and your user needs the ClusterRole"
             " system:service-account-issuer-discovery.",
         )
+
+    def _try_kubectl(self, arguments: list[str]) -> bytes | None:
+        """Run a command that only improves a message, and return None if it fails."""
+        try:
+            return self._kubectl([*arguments, "--request-timeout=5s"], "")
+        except CommandError:
+            return None
 
     def _kubectl(self, arguments: list[str], failure: str) -> bytes:
         context = [f"--context={self.context}"] if self.context else []

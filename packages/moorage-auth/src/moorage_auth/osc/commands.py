@@ -17,8 +17,9 @@ from moorage_auth.transport import Json
 
 from . import workload_advice
 from .client import Client, Workload
+from .findings import printable
 from .lookup import Unresolved, looks_like_id
-from .workload_options import add_workload_options, workload_grantee
+from .workload_options import add_workload_options, missing_service_account, workload_grantee
 
 Table = tuple[Sequence[str], Iterable[Any]]
 _WORKLOAD_GRANT_PREFIX = "wl-"
@@ -116,6 +117,10 @@ def _fields(grant: Json, service_names: dict[str, str]) -> Json:
     }
 
 
+def _key_ids(grant: Json) -> list[str]:
+    return [key["kid"] for key in grant["grantee"].get("keys", ())]
+
+
 def _workload_fields(grant: Json, workload: Workload) -> Json:
     grantee = grant["grantee"]
     url = grant["links"]["workload"]
@@ -123,7 +128,7 @@ def _workload_fields(grant: Json, workload: Workload) -> Json:
         "issuer": grantee["issuer"],
         "subject": grantee["subject"],
         "claims": DictColumn(grantee["claims"]),
-        "key_ids": ListColumn([key["kid"] for key in grantee["keys"]]),
+        "key_ids": ListColumn(_key_ids(grant)),
         "workload_url": url,
         "auth_url": url.rpartition("/v4/workloads/")[0] + "/v3",
         "application_credential_id": f"workload.{workload.project_id}.{workload.name}",
@@ -153,7 +158,8 @@ class CreateGrant(command.ShowOne):
             metavar="<role>",
             action="append",
             default=[],
-            help="Role to delegate (name or ID; repeat for several; default: all of yours that the grantee may hold)",
+            help="Role to delegate (name or ID; repeat for several; default: all of yours that the grantee may hold,"
+            " within those of a workload's older grant)",
         )
         parser.add_argument(
             "--expiration",
@@ -193,6 +199,8 @@ class CreateGrant(command.ShowOne):
         fields = _fields(grant, names)
         if workload:
             self.app.stderr.write(workload_advice.open_to_any_ref(workload))
+            self.app.stderr.write(workload_advice.rotating_keys(workload))
+            self.app.stderr.write(missing_service_account(parsed_args))
             self._settings = workload_advice.settings(fields, workload)
             self._grant = grant
         return list(fields), list(fields.values())
@@ -208,7 +216,7 @@ class CreateGrant(command.ShowOne):
         # This request comes last, so that its failure cannot hide the new grant.
         if self._grant and (workload := Workload.of(self._grant)):
             older = [item for item in _client(self.app).enabled_grants(workload) if item["id"] != self._grant["id"]]
-            self.app.stderr.write(workload_advice.older_grants(older))
+            self.app.stderr.write(workload_advice.older_grants(older, self._grant))
         return status
 
 
@@ -224,6 +232,8 @@ class ListGrants(command.Lister):
         parser.add_argument("--project", metavar="<project>", help="Only grants on this project (name or ID)")
         parser.add_argument("--grantor", metavar="<user>", help="Only grants from this user (name or ID)")
         parser.add_argument("--domain", metavar="<domain>", help="Only grants from users of this domain (name or ID)")
+        parser.add_argument("--issuer", metavar="<url>", help="Only grants to workloads whose tokens have this iss")
+        parser.add_argument("--key-id", metavar="<kid>", help="Only grants to workloads that carry a key with this ID")
         parser.add_argument("--received", action="store_true", help="List the grants that other users gave to you")
         state = parser.add_mutually_exclusive_group()
         state.add_argument("--enabled", action="store_const", const="true", help="Only enabled grants")
@@ -237,17 +247,44 @@ class ListGrants(command.Lister):
         client = _client(self.app)
         grants = client.grants(**_grant_filters(client, parsed_args, self.app.stderr))
 
-        columns = ["ID", "Grantee", "Project ID", "Roles", "Enabled", "Expires At"]
-        if parsed_args.long:
-            columns += ["Grantor User ID", "Description", "Disabled Reason", "Last Redeemed At", "Paused Reason"]
-            columns += ["Grantee Type", "Issuer", "Subject"]
-        elif parsed_args.workload:
-            columns += ["Grantor User ID", "Paused Reason", "Issuer", "Subject"]
-        if parsed_args.workload:
-            columns += ["Claims", "Key IDs", "Created At"]
+        if parsed_args.issuer is not None:
+            grants = (grant for grant in grants if grant["grantee"].get("issuer") == parsed_args.issuer)
+        if parsed_args.key_id is not None:
+            grants = (grant for grant in grants if parsed_args.key_id in _key_ids(grant))
 
         names = _service_names(client)
-        return _table(columns, (_fields(grant, names) for grant in grants))
+        rows = (_fields(grant, names) | _summary(grant) for grant in grants)
+        return _table(_list_columns(parsed_args), rows)
+
+
+def _summary(grant: Json) -> Json:
+    if not grant["enabled"]:
+        status = f"disabled ({grant['disabled_reason']})"
+    elif grant.get("paused_reason"):
+        status = f"paused ({grant['paused_reason']})"
+    else:
+        status = "enabled"
+
+    return {"grantor": printable(grant.get("grantor_name") or grant["grantor_user_id"]), "status": status}
+
+
+def _list_columns(arguments: argparse.Namespace) -> list[str]:
+    # Scripts choose a format or columns, and rely on the full set.
+    is_default_table = arguments.formatter == "table" and not (arguments.columns or arguments.sort_columns)
+    if arguments.workload and is_default_table and not arguments.long:
+        return ["ID", "Grantor", "Roles", "Status", "Created At"]
+
+    columns = ["ID", "Grantee", "Project ID", "Roles", "Enabled", "Expires At"]
+    if arguments.long:
+        columns += ["Grantor User ID", "Description", "Disabled Reason", "Last Redeemed At", "Paused Reason"]
+        columns += ["Grantee Type", "Issuer", "Subject"]
+    elif arguments.workload:
+        columns += ["Grantor User ID", "Paused Reason", "Issuer", "Subject"]
+    if arguments.workload:
+        columns += ["Claims", "Key IDs", "Created At"]
+
+    requested = {name.lower() for name in (*arguments.columns, *arguments.sort_columns)}
+    return columns + [name for name in ("Grantor", "Status") if name.lower() in requested]
 
 
 class ShowGrant(command.ShowOne):
@@ -274,7 +311,7 @@ class DeleteGrant(command.Command):
         target.add_argument(
             "--workload",
             metavar="<name>",
-            help="Delete all grants of this workload. Those of other users need the manager or admin role",
+            help="Delete all grants of this workload. Those of other current members need the manager or admin role",
         )
         parser.add_argument(
             "--project", metavar="<project>", help="The workload's project (name or ID; default: the current project)"

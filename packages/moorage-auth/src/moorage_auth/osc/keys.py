@@ -28,4 +28,7 @@ def public_keys(content: bytes, source: str) -> list[Json]:
     if not signature_keys:
         raise CommandError(f"{source}: has no key for signatures. Supply the keys that verify the issuer's tokens.")
 
-    return [{member: key[member] for member in _PUBLIC_MEMBERS if member in key} for key in signature_keys]
+    public = [{member: key[member] for member in _PUBLIC_MEMBERS if member in key} for key in signature_keys]
+
+    # kube-apiserver publishes a key once for each file that contains it.
+    return [key for position, key in enumerate(public) if key not in public[:position]]

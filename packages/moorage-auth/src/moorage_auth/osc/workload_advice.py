@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import re
 import shlex
+from collections.abc import Iterator
 
 from moorage_auth.transport import Json
 
 from .client import Workload
 from .workload_options import SERVICE_ACCOUNT_PREFIX
 
+_MANAGED_ISSUER = re.compile(r"https://(oidc[.-]eks\.|[\w.-]+\.prod-aks\.azure\.com/|container\.googleapis\.com/)")
+"""EKS, AKS and GKE."""
 _KUBERNETES = """\
 Give the pod a projected service account token with this audience:
 
@@ -75,15 +79,44 @@ def open_to_any_ref(grantee: Json) -> str:
     )
 
 
-def older_grants(grants: list[Json]) -> str:
+def rotating_keys(grantee: Json) -> str:
+    """Warn about uploaded keys that a managed cluster's provider will replace."""
+    if not (grantee["keys"] and _MANAGED_ISSUER.match(grantee["issuer"])):
+        return ""
+
+    return (
+        "Warning: this cluster's provider can replace its signing key, which stops this grant. Ask an administrator to"
+        " list the issuer with uploaded_keys = true. Then grant again, and instead of the keys or the kubeconfig use:\n"
+        f"  {_issuer_options(grantee)}\n"
+    )
+
+
+def older_grants(grants: list[Json], new: Json) -> str:
     """A user who grants again with fewer roles must learn that this alone narrows nothing."""
     if not grants:
         return ""
 
     lines = ["The workload has older grants. The new one is used only for tokens that none of them can serve:"]
     lines += map(_describe, grants)
-    lines.append("To change the workload's roles, delete them.")
+    lines.append("To change the workload's roles, grant with --role, and delete them.")
+    lines += (warning for grant in grants for warning in _compare(grant, new))
     return "\n" + "\n".join(lines) + "\n"
+
+
+def _compare(older: Json, new: Json) -> Iterator[str]:
+    if any(older["grantee"][field] != new["grantee"][field] for field in ("issuer", "subject")):
+        return
+
+    keys = older["grantee"]["keys"]
+    if keys and any(key not in keys for key in new["grantee"]["keys"]):
+        yield f"Warning: {older['id']} lacks a current key. If it is for the same cluster, its grantor must replace it."
+
+    if added := [role["name"] for role in new["roles"] if role["id"] not in older["role_ids"]]:
+        yield f"Warning: {older['id']} does not name {', '.join(added)}, so a takeover may widen the workload's roles."
+
+
+def _issuer_options(grantee: Json) -> str:
+    return shlex.join(["--issuer", grantee["issuer"], "--subject", grantee["subject"]])
 
 
 def after_refusal(message: str, grantee: Json) -> str | None:
@@ -93,7 +126,7 @@ def after_refusal(message: str, grantee: Json) -> str | None:
 
     # There is no automatic retry, because the listed issuer could be another cluster that has the same URL.
     if "grantee_workload.keys: " in message and "leave them out" in message:
-        options = shlex.join(["--issuer", grantee["issuer"], "--subject", grantee["subject"]])
+        options = _issuer_options(grantee)
         return (
             "Ask an administrator whether the cloud lists this very cluster or issuer, since several can share a URL."
             f" If it does, repeat the command without --kubeconfig, --service-account or --keys, and with:\n  {options}"
@@ -117,4 +150,6 @@ def remaining_grants(workload: Workload, grants: list[Json], *, sees_all: bool) 
 
 def _describe(grant: Json) -> str:
     paused = f", paused ({grant['paused_reason']})" if grant["paused_reason"] else ""
-    return f"  {grant['id']} from user {grant['grantor_user_id']}{paused}"
+    name = f" ({grant['grantor_name']!r})" if grant.get("grantor_name") else ""
+    roles = ", ".join(role["name"] for role in grant["roles"])
+    return f"  {grant['id']} from user {grant['grantor_user_id']}{name} with {roles}{paused}"

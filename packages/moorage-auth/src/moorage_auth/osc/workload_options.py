@@ -75,6 +75,20 @@ def workload_grantee(arguments: argparse.Namespace) -> Json | None:
     return grantee | {"issuer": arguments.issuer, "subject": arguments.subject, "keys": keys}
 
 
+def missing_service_account(arguments: argparse.Namespace) -> str:
+    """This is only a warning, because the account may be created after the grant."""
+    if not arguments.kubeconfig:
+        return ""
+
+    namespace, name = arguments.service_account.removeprefix(SERVICE_ACCOUNT_PREFIX).split(":")
+    if not Cluster(arguments.kubeconfig, arguments.context).lacks_service_account(namespace, name):
+        return ""
+    return (
+        f"Warning: the cluster has no service account {namespace}/{name} yet. If that is misspelled, delete this"
+        " grant, because whoever creates the account gets the access.\n"
+    )
+
+
 def _given(arguments: argparse.Namespace, *options: str) -> list[str]:
     return [option for option in options if getattr(arguments, option[2:].replace("-", "_")) is not None]
 
