@@ -77,10 +77,11 @@ async def test_a_missing_directory_user_is_refused_and_gets_a_day(service, cloud
     domain_id = cloud.create("domain", name="directory")
     with corp(tmp_path / "directory") as directory:
 
-        def rename(old, new):
+        def rename(old, new, *, keep_cache=False):
             with directory.connection() as connection:
                 assert connection.modify_dn(f"uid={old},ou=people,{CORP}", f"uid={new}")
-            cloud.server.reload()  # empties Keystone's cache
+            if not keep_cache:
+                cloud.server.reload()  # empties Keystone's cache
 
         (cloud.server.domains / "keystone.directory.conf").write_text(CORP_DOMAIN_CONF.format(url=directory.url))
         cloud.server.reload()
@@ -91,7 +92,11 @@ async def test_a_missing_directory_user_is_refused_and_gets_a_day(service, cloud
         grant = await service.grant(user)
         subject = {"X-Subject-Token": (await service.redeem(grant)).token}
 
-        rename("u0", "hidden")
+        rename("u0", "hidden", keep_cache=True)
+        cloud.user("member")  # any new assignment empties the cache of assignments, but not that of users
+        assert (await service.redeem(grant)).error == (403, "grant_disabled")
+
+        cloud.server.reload()
         assert (await service.redeem(grant)).error == (403, "grant_disabled")
         assert (
             await service.request("GET", "/v3/auth/tokens", token=cloud.account.token, headers=subject)

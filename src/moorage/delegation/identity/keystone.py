@@ -12,7 +12,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Mapping
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 from pydantic import ValidationError
 
@@ -52,6 +52,12 @@ _REVOCATION_OVERLAP: Final = 300
 """Seconds by which a query for revocation events reaches back, to cover clock differences and late commits."""
 
 
+class _Assignments(NamedTuple):
+    rows: list[RoleAssignment] | None
+    """None if Keystone did not find something that they depend on."""
+    is_user_missing: bool = False
+
+
 class Keystone:
     def __init__(self, client: Identity, timeout: float) -> None:
         self.client = client
@@ -72,13 +78,16 @@ class Keystone:
         """
         assignments = self._reads.read(subject, lambda: self._assignments(subject))
         with self._disabled.demand(subject.project_id):
-            user, user_domain, project, project_domain, rows = await asyncio.gather(
+            user, user_domain, project, project_domain, (rows, is_user_missing) = await asyncio.gather(
                 self.user(subject.user_id),
                 self.domain(subject.user_domain_id),
                 self._project(subject.project_id, assignments),
                 self.domain(subject.project_domain_id),
                 assignments,
             )
+
+        if is_user_missing:  # Keystone can still have a deleted directory user in its cache
+            user = None
         if rows is None and user and project:
             raise Unavailable("Keystone", "role assignments of an existing user and project were not found")
 
@@ -138,9 +147,9 @@ class Keystone:
 
         return await self._reads.read(("revocations", start), fetch)
 
-    async def _project(self, project_id: str, assignments: Awaitable[list[RoleAssignment] | None]) -> Project | None:
+    async def _project(self, project_id: str, assignments: Awaitable[_Assignments]) -> Project | None:
         """Keystone reads the project to name it in a role assignment, which proves that it exists."""
-        if await self._disabled.exclude(project_id) and (rows := await assignments):
+        if await self._disabled.exclude(project_id) and (rows := (await assignments).rows):
             named = rows[0].scope.project
             if named.name and named.domain:
                 return Project(id=project_id, name=named.name, domain_id=named.domain.id, enabled=True)
@@ -151,7 +160,7 @@ class Keystone:
         async with self._request():
             return await self._list(Project, "/projects", "projects", query)
 
-    async def _assignments(self, subject: UserOnProject) -> list[RoleAssignment] | None:
+    async def _assignments(self, subject: UserOnProject) -> _Assignments:
         query = {
             "effective": "1",
             "include_names": "1",
@@ -161,11 +170,11 @@ class Keystone:
         async with self._request():
             try:
                 rows = await self._list(RoleAssignment, "/role_assignments", "role_assignments", query)
-            except NotFound:
-                return None
+            except NotFound as error:
+                return _Assignments(None, _reports_missing(error, "user"))
         if any((row.user.id, row.scope.project.id) != (subject.user_id, subject.project_id) for row in rows):
             raise Unavailable("Keystone", "it returned role assignments of another user or project")
-        return rows
+        return _Assignments(rows)
 
     async def _implied_roles(self) -> ImpliedRoles:
         async with self._request():
@@ -180,7 +189,7 @@ class Keystone:
                 except NotFound as error:
                     # Keystone names the missing ID, or for a directory user the ID in the directory. Any other 404
                     # comes from something like a proxy without a route.
-                    if object_id in error.why or (error.is_keystones and f"Could not find {member}:" in error.why):
+                    if object_id in error.why or _reports_missing(error, member):
                         return None
                     raise
                 return model.model_validate(body.get(member))
@@ -209,6 +218,11 @@ class Keystone:
             raise Unavailable("Keystone", f"unexpected response: {describe(error)}") from None
         except IdentityError as error:
             raise Unavailable("Keystone", str(error)) from error
+
+
+def _reports_missing(error: NotFound, member: str) -> bool:
+    """Keystone's errors have no code for the kind of resource."""
+    return error.is_keystones and f"Could not find {member}:" in error.why
 
 
 async def require_domain(keystone: Keystone, domain_id: str) -> None:
