@@ -125,6 +125,12 @@ async def test_members_see_all_workload_grants_and_revoke_their_own(start, cloud
     other = (await workloads.grant(node, grantor, grantee))["id"]
     own = (await workloads.grant(node, member, grantee))["id"]
 
+    leaver = cloud.user("member", project_id=grantor.project_id)
+    job = workloads.Issuer()
+    orphaned = (await workloads.grant(node, leaver, job.grantee("deploy")))["id"]
+    leaver.unassign("member")
+    assert (await workloads.log_in(node, leaver.project_id, job, "deploy")).status == 401
+
     panel = await log_in(member)
 
     row = (await panel.rows())[other]
@@ -132,7 +138,7 @@ async def test_members_see_all_workload_grants_and_revoke_their_own(start, cloud
     assert (row["Service"], row["Acts For"]) == ("Workload csi", grantor.name)
     assert row["Status"] == "Paused: grants to workloads are turned off"
     assert await panel.controls(other) == (0, 0)
-    assert await panel.controls(own) == (1, 1)
+    assert await panel.controls(own) == await panel.controls(orphaned) == (1, 1)
     table = await panel.page.locator("table").bounding_box()
     assert table["x"] + table["width"] <= 1280
 

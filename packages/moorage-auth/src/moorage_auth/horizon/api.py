@@ -23,6 +23,7 @@ from moorage_auth.transport import Json, TlsAdapter
 
 _TIMEOUT: Final = 15
 _ADMIN_ROLES: Final = frozenset({"admin", "manager"})
+_GRANTOR_LEFT: Final = frozenset({"grantor_disabled", "membership_lapsed", "role_lost"})
 _FIELD_LABELS: Final = {
     "expires_at": gettext_lazy("Expiration Date"),
     "grantee_client_id": gettext_lazy("Service"),
@@ -59,6 +60,9 @@ def may_revoke(request: HttpRequest, grant: Json) -> bool:
         return True
     if request.user.system_scoped:
         return "admin" in _roles(request)
+
+    if not grant["enabled"] or grant.get("paused_reason") in _GRANTOR_LEFT:
+        return True
 
     # Members see each other's grants to workloads. Other grants are visible only to users who may delete them.
     return Workload.of(grant) is None or bool(_ADMIN_ROLES & _roles(request))
