@@ -99,7 +99,7 @@ def _apiserver(
     authentication.write_text(yaml.safe_dump(ANONYMOUS))
     argv = [
         str(built(programs / "kube-apiserver")),
-        *("--etcd-servers", etcd_url, "--service-account-issuer", "https://kubernetes.default.svc"),
+        *("--etcd-servers", etcd_url, "--service-account-issuer", ISSUER),
         *("--service-account-signing-key-file", str(keys[0][0])),
         *(f"--service-account-key-file={public}" for _, public in keys),
         *("--token-auth-file", str(tokens), "--authorization-mode", "RBAC"),
@@ -123,6 +123,7 @@ def _controllers(programs: Path, folder: Path, kubeconfig: Path, port: int, key:
     return Command("kube-controller-manager", argv, folder)
 
 
+ISSUER = "https://kubernetes.default.svc"
 CONTROLLERS = (
     "namespace-controller,garbage-collector-controller,serviceaccount-controller,root-ca-certificate-publisher-controller,"
     "clusterrole-aggregation-controller"

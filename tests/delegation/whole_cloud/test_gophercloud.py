@@ -1,13 +1,18 @@
 """An unmodified gophercloud program uses Nova, Neutron, Cinder and Glance with a service account's token alone."""
 
+import json
 import os
 import signal
 from contextlib import contextmanager
 
+import grpc
 import pytest
 from tests.delegation.cloud import running_cloud
+from tests.delegation.whole_cloud.cinder_csi import csi_controller, failed_start
 from tests.delegation.whole_cloud.workloads import AGENT, ClientError, Workload, WorkloadCloud, gophercloud
+from tests.delegation.workloads.existing_conf import convert
 from tests.real.certificates import signing_pair
+from tests.real.keystone import PASSWORD
 from tests.real.kubernetes import kubernetes
 from tests.real.process import Command, running
 from tests.real.service_accounts import ServiceAccount
@@ -61,15 +66,19 @@ def inside_agent(workload, token_file):
 
 
 @contextmanager
-def beside_agent(workload, token_file):
+def sidecar(workload, token_file):
     clouds_file = token_file.parent / "shared" / "clouds.yaml"
     argv = [*AGENT, workload.url, "--token-file", str(token_file), "--dir", str(clouds_file.parent)]
-    variables = {"HOME": str(token_file.parent), "OS_CLOUD": "workload", "OS_CLIENT_CONFIG_FILE": str(clouds_file)}
-    with (
-        running(Command("agent", argv, token_file.parent, env={}), ready=clouds_file.exists),
-        gophercloud(variables) as client,
-    ):
-        yield client
+    with running(Command("agent", argv, token_file.parent, env={}), ready=clouds_file.exists):
+        yield clouds_file
+
+
+@contextmanager
+def beside_agent(workload, token_file):
+    with sidecar(workload, token_file) as clouds_file:
+        variables = {"HOME": str(token_file.parent), "OS_CLOUD": "workload", "OS_CLIENT_CONFIG_FILE": str(clouds_file)}
+        with gophercloud(variables) as client:
+            yield client
 
 
 @contextmanager
@@ -119,6 +128,49 @@ def test_one_process_works_across_expiry_until_revocation(whole, workload, tmp_p
     assert (server["user_id"], server["tenant_id"]) == (grantor.id, grantor.project_id)
     assert [volume["id"] for volume in server["os-extended-volumes:volumes_attached"]] == [volume_id]
     assert [(port["id"], port["device_id"]) for port in ports(workload)] == [(port_id, server_id)]
+
+
+def test_existing_cinder_csi_moves_to_a_grant_and_back(whole, workload, tmp_path):
+    grantor = workload.grantor
+    volume_id = whole.call(grantor, "POST", "cinder", "/volumes", {"volume": {"size": 1}})["volume"]["id"].encode()
+    auth_url = f"auth-url = {whole.cloud.url}\n"
+    existing = (
+        f"[Global]\n{auth_url}username = {grantor.name}\npassword = {PASSWORD}\ndomain-name = Default\n"
+        f"tenant-id = {grantor.project_id}\nregion = RegionOne\n[BlockStorage]\nignore-volume-az = true"
+    )
+
+    with sidecar(workload, write_token(workload, tmp_path, "first")) as clouds_file:
+        converted = convert(existing, tmp_path).replace("/run/openstack/clouds.yaml", str(clouds_file))
+        conf = tmp_path / "cloud.conf"
+
+        conf.write_text(converted + auth_url)
+        assert "Could not find Application Credential: workload." in failed_start(conf)
+
+        conf.write_text(converted)
+        with csi_controller(conf) as list_volumes:
+            assert volume_id in list_volumes()
+
+            workload.revoke()
+            workload.outlive_access_token()
+            with pytest.raises(grpc.RpcError, match="401"):
+                list_volumes()
+
+    with csi_controller(tmp_path / "old.conf") as list_volumes:
+        assert volume_id in list_volumes()
+
+
+def test_member_tries_each_api_without_spiffe(whole, workload, tmp_path):
+    token_file = write_token(workload, tmp_path, "first")
+    check = f"openstack --os-cloud grantor service grant check --workload csi --token-file {token_file}"
+    running_apis = {"cinder", "glance", "neutron", "nova"}
+
+    lines = whole.run(f"{check} --skip heat", status=1).splitlines()
+    assert {f"ok: {name} in RegionOne" for name in running_apis} <= set(lines)
+    assert [line.split()[1] for line in lines if line.startswith("failed")] == ["barbican"]  # it is not started
+
+    output = whole.run("moorage delegation check-services --os-cloud grantor --skip heat --skip barbican -o json")
+    assert {row["service"] for row in json.loads(output) if row["result"] == "ok"} == running_apis
+    assert "check-services" not in whole.run("openstack --os-cloud grantor service grant list")
 
 
 def test_a_build_outlasts_the_access_token(whole, workload, tmp_path):

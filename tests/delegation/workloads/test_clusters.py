@@ -5,11 +5,14 @@ from contextlib import contextmanager
 import pytest
 from joserfc import jws
 from orjson import loads
+from osc_lib.exceptions import CommandError
 from tests.delegation.static_keystone import static_user
 from tests.delegation.workloads.harness import ACCOUNT, CLUSTER, audience, grant, grant_id, present, validate
 from tests.real.certificates import signing_pair
-from tests.real.kubernetes import kubernetes
+from tests.real.kubernetes import BIN, kubernetes
 from tests.real.service_accounts import ServiceAccount
+
+from moorage_auth.osc.cluster import Cluster
 
 pytestmark = pytest.mark.acceptance
 
@@ -193,3 +196,18 @@ async def test_signing_key_rotates_by_create_switch_delete(node, ada, tmp_path):
     assert (await validate(node, old_login)).status == 404
     assert grant_id(await present(node, "ada", new_token)) == new_grant["id"]
     assert (await validate(node, new_login)).status == 200
+
+
+def test_command_explains_a_missing_account_and_missing_discovery(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("PATH", str(BIN), prepend=":")
+    monkeypatch.setattr("tests.real.kubernetes.ISSUER", "kubernetes.default.svc")
+
+    with running_cluster(tmp_path) as account:
+        cluster = Cluster(str(account.cluster.kubeconfig))
+
+        assert not cluster.lacks_service_account("kube-system", "csi")
+        assert cluster.lacks_service_account("kube-system", "cis")
+        assert cluster.lacks_service_account("kube-sytem", "csi")
+        with pytest.raises(CommandError, match="--service-account-issuer"):
+            cluster.issuer()
