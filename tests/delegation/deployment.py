@@ -107,7 +107,8 @@ class Deployment:
 
     def start_delegation(self) -> None:
         argv = [*self.delegation_launcher, str(BIN / "moorage"), "delegation", "serve", "--config", str(self.config)]
-        self._delegation.enter_context(running(Command("delegation", argv, self.folder), port=self.internal_port))
+        command = Command("delegation", argv, self.folder)
+        self.delegation_process = self._delegation.enter_context(running(command, port=self.internal_port))
 
     def stop_delegation(self) -> None:
         self._delegation.close()

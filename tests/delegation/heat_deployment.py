@@ -98,6 +98,8 @@ class Stack:
 class HeatDeployment(Deployment):
     """Heat is configured for trusts until `use_grants`, but has no trustee until `add_trustee`."""
 
+    heat_lock = heat.LOCK
+
     def __init__(self, folder: Path, cloud: Cloud, report_progress: Callable[[str], None] = lambda _: None) -> None:
         super().__init__(folder, cloud, OpenStackClient.install(folder, heat.environment()), report_progress)
         self.files_port = free_port()
@@ -114,7 +116,7 @@ class HeatDeployment(Deployment):
         self.report_progress("Start MariaDB and RabbitMQ, and create Heat's database")
         with (
             running(Command("files", files, self.folder / "files"), port=self.files_port),
-            heat.heat(self.folder / "heat", self.folder / "plugins") as self.heat,
+            heat.heat(self.folder / "heat", self.folder / "plugins", self.heat_lock) as self.heat,
             super().servers(),
         ):
             self._add_heat_to_keystone()

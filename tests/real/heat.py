@@ -18,6 +18,7 @@ from tests.real.process import Command, Process, running
 from tests.real.rabbitmq import rabbitmq
 
 LOCK = environments.ROOT / "locks" / "heat.txt"
+OLDER_LOCKS = {series: LOCK.with_stem(f"heat-{series}") for series in ("25", "26")}
 CONF = """\
 [DEFAULT]
 use_stderr = true
@@ -51,8 +52,8 @@ class Heat:
 
     database: Database
 
-    def __init__(self, folder: Path, plugins: Path) -> None:
-        self.folder, self.venv = folder, environment()
+    def __init__(self, folder: Path, plugins: Path, lock: Path = LOCK) -> None:
+        self.folder, self.venv = folder, environments.environment(lock)
         self.ports = {"api": free_port(), "cfn": free_port()}
         self.variables = {"PATH": os.defpath, "HOME": str(folder), "PYTHONPATH": str(plugins)}
         self.processes = ExitStack()
@@ -85,9 +86,9 @@ class Heat:
 
 
 @contextmanager
-def heat(folder: Path, plugins: Path) -> Iterator[Heat]:
+def heat(folder: Path, plugins: Path, lock: Path = LOCK) -> Iterator[Heat]:
     """Serve the message queue and a migrated database. The caller adds its configuration and calls `start`."""
-    service = Heat(folder, plugins)
+    service = Heat(folder, plugins, lock)
     with ExitStack() as stack:
         with ThreadPoolExecutor(1) as executor:
             queue = executor.submit(stack.enter_context, rabbitmq(folder / "rabbitmq"))

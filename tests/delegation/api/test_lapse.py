@@ -169,7 +169,13 @@ async def test_creation_reports_the_lapse(service, cloud, user):
 
 def test_stacks_of_such_owners_are_listed(cloud, user, alice):
     owned = [
-        {"id": owner.id, "stack_name": "web", "project": owner.project_id, "stack_owner": owner.name}
+        {
+            "id": owner.id,
+            "stack_name": "web",
+            "project": owner.project_id,
+            "stack_owner": owner.name,
+            "stack_status": "CREATE_COMPLETE",
+        }
         for owner in (user, alice)
     ]
 

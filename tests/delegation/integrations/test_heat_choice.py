@@ -2,11 +2,12 @@
 
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
 
 import pytest
 
 from moorage_auth.exceptions import Unavailable
-from moorage_auth.heat.choice import Credential, Refused, Request, describe, renew
+from moorage_auth.heat.choice import Credential, Lifetime, Refused, Request, describe, renew
 
 ALL = frozenset({"member", "creator"})
 FEWER = frozenset({"member"})
@@ -19,6 +20,11 @@ OTHER = replace(OWNER, user_id="bob")
 DROP = replace(OWNER, drop_roles=True)
 BACK = replace(OWNER, use_grants=False)
 QUOTA = replace(OWNER, obstacles=("OS::Nova::Quota",))
+PIPELINE = replace(OWNER, personal=False, application_credential_id="second")
+UNLIMITED = Lifetime()
+FIRST = Lifetime("first")
+SECOND = Lifetime("second")
+EXPIRY = datetime(2040, 1, 1, tzinfo=UTC)
 
 
 class Crash(BaseException):
@@ -33,6 +39,8 @@ class World:
     old: object = ALL
     grant: object = ALL
     trust: object = ALL
+    old_lifetime: Lifetime = UNLIMITED
+    new_lifetime: Lifetime = UNLIMITED
     steps_left: int = -1
     failure: type = Crash
     existing: dict = field(default_factory=dict)
@@ -56,7 +64,7 @@ class World:
         return credential
 
     def create_grant(self):
-        return self.create("sg.new.default", self.grant)
+        return replace(self.create("sg.new.default", self.grant), lifetime=self.new_lifetime)
 
     def create_trust(self):
         return self.create("new", self.trust)
@@ -65,6 +73,9 @@ class World:
         roles = self.step(self.existing[credential])
         self.redeemed.add(credential)
         return roles
+
+    def lifetime(self, _grant):
+        return self.step(self.old_lifetime)
 
     def discard(self, credential):
         self.step()
@@ -76,6 +87,11 @@ class World:
         self.stored = credential
         self.step()
         return True
+
+
+def rotation(**changes):
+    """The first application credential created the stored grant, and the second cannot create a trust."""
+    return World(GRANT, **{"trust": Refused, "old_lifetime": FIRST, "new_lifetime": SECOND} | changes)
 
 
 CASES = {
@@ -111,6 +127,20 @@ CASES = {
     "grant, paused": (World(GRANT, PAUSED, Refused), OWNER, "kept", "refused"),
     "grant, dead": (World(GRANT, DEAD), OWNER, "grant", ""),
     "grant, new obstacle": (World(GRANT), QUOTA, "trust", "Quota"),
+    "new stack, grant expires": (World(None, new_lifetime=Lifetime(None, EXPIRY)), OWNER, "grant", "2040-01-01"),
+    "pipeline": (World(None), PIPELINE, "trust", "application credential"),
+    "pipeline, other user": (World(GRANT), replace(PIPELINE, user_id="bob"), "trust", "application credential"),
+    "pipeline, dead grant": (World(GRANT, DEAD), PIPELINE, "trust", "application credential"),
+    "pipeline, no trusts": (World(None, trust=Refused, new_lifetime=SECOND), PIPELINE, "grant", "second"),
+    "pipeline, owner's own grant": (World(GRANT), PIPELINE, "kept", ""),
+    "rotation": (rotation(), PIPELINE, "grant", "second"),
+    "rotation, trusts allowed": (rotation(trust=ALL), PIPELINE, "trust", "application credential"),
+    "rotation, own login": (rotation(new_lifetime=UNLIMITED), OWNER, "grant", ""),
+    "rotation, same credential": (rotation(old_lifetime=SECOND), PIPELINE, "kept", "second"),
+    "rotation, fewer roles": (rotation(grant=FEWER, trust=FEWER), PIPELINE, "kept", "creator"),
+    "rotation, earlier expiry": (rotation(new_lifetime=Lifetime("second", EXPIRY)), PIPELINE, "kept", "sooner"),
+    "rotation, busy": (rotation(), replace(PIPELINE, busy=True), "kept", "progress"),
+    "rotation, outage": (rotation(grant=Unavailable), PIPELINE, "kept", "unavailable"),
     "back": (World(GRANT), BACK, "trust", "turned off"),
     "back, outage": (World(GRANT, Unavailable), BACK, "trust", "turned off"),
     "back, no trusts": (World(GRANT, trust=Refused), BACK, "kept", "refused"),
@@ -151,9 +181,12 @@ def test_a_failed_request_changes_nothing(world, update, error):
 
 @pytest.mark.parametrize("failure", [Crash, Unavailable])
 @pytest.mark.parametrize("step", range(1, 7))
-@pytest.mark.parametrize(("stored", "update"), [(TRUST, OWNER), (TRUST, OTHER), (GRANT, BACK), (GRANT, OTHER)])
+@pytest.mark.parametrize(
+    ("stored", "update"),
+    [(TRUST, OWNER), (TRUST, OTHER), (GRANT, BACK), (GRANT, OTHER), (GRANT, PIPELINE), (GRANT, OWNER)],
+)
 def test_the_stored_credential_works_after_a_failure_at_any_step(stored, update, step, failure):
-    world = World(stored, steps_left=step, failure=failure)
+    world = World(stored, old_lifetime=FIRST, steps_left=step, failure=failure)
 
     with suppress(failure):
         renew(world, update, stored, world.store)

@@ -42,7 +42,7 @@ def test_an_untested_version_is_refused(heat, tmp_path):
     [installed] = heat.venv.glob("lib/*/site-packages/openstack_heat-*.dist-info")
     metadata = shutil.copytree(installed, tmp_path / "plugins" / "openstack_heat-99.0.0.dist-info") / "METADATA"
     metadata.write_text(re.sub(r"(?m)^Version: .*", "Version: 99.0.0", metadata.read_text()))
-    assert re.search(r"patch_engine: tested only with Heat .*27\.0\.1, but this is 99\.0\.0", failure(heat))
+    assert re.search(r"patch_engine: supports only Heat .*27, but this is 99\.0\.0", failure(heat))
 
 
 @pytest.mark.parametrize(

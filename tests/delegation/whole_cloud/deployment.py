@@ -163,3 +163,16 @@ class WholeCloud(Deployment):
     def credentials(self, user):
         """One word for each of the user's trusts and grants."""
         return ["trust"] * len(self.trusts(user)) + ["grant"] * len(self.grants(user))
+
+
+@contextmanager
+def reconfigured(whole, program, change):
+    conf = whole.services.conf(program.partition("-")[0])
+    before = conf.read_text()
+    services.merge(conf, change)
+    whole.services.start(program)
+    try:
+        yield
+    finally:
+        conf.write_text(before)
+        whole.services.start(program)

@@ -49,6 +49,17 @@ class Stack:
         self._call("PATCH", self.path, {})
         self._finish("UPDATE")
 
+    def act(self, action):
+        self._call("POST", f"{self.path}/actions", {action: None})
+        self._finish(action.upper())
+
+    def resources(self, name):
+        listed = self._call("GET", f"{self.path}/resources?nested_depth=2")["resources"]
+        return [resource for resource in listed if resource["resource_name"] == name]
+
+    def has_event(self, text):
+        return any(text in event["resource_status_reason"] for event in self.events())
+
     def delete(self):
         self._call("DELETE", self.path)
         self._finish("DELETE")

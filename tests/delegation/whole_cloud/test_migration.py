@@ -2,17 +2,15 @@
 
 import json
 import re
-from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 import requests
 from tests.delegation.cloud import running_cloud
-from tests.delegation.whole_cloud.deployment import WholeCloud
+from tests.delegation.whole_cloud.deployment import WholeCloud, reconfigured
 from tests.delegation.whole_cloud.own_cinder import own_cinder
 from tests.delegation.whole_cloud.stacks import Stack
-from tests.real.cloud.services import merge
 from tests.real.environments import ROOT
 
 from moorage.delegation.clients.models import SERVICE_GRANT
@@ -65,19 +63,6 @@ def whole(tmp_path_factory):
         cloud.listed = {row["stack_id"]: row for row in json.loads(cloud.list_stacks("-o json"))}
         cloud.configure_heat()
         yield cloud
-
-
-@contextmanager
-def reconfigured(whole, program, change):
-    conf = whole.services.conf(program.partition("-")[0])
-    before = conf.read_text()
-    merge(conf, change)
-    whole.services.start(program)
-    try:
-        yield
-    finally:
-        conf.write_text(before)
-        whole.services.start(program)
 
 
 def grant_token(whole, user):

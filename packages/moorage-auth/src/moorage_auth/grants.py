@@ -40,13 +40,13 @@ class GrantClient:
         self, user_token: str, project_id: str, *, roles: Sequence[str] = (), description: str | None = None
     ) -> GrantReference:
         """Create a grant from the token's user to this service. Without `roles`, it gets all that it may hold."""
-        reference, _ = self.create_with_notice(user_token, project_id, roles=roles, description=description)
+        reference, _ = self.create_and_show(user_token, project_id, roles=roles, description=description)
         return reference
 
-    def create_with_notice(
+    def create_and_show(
         self, user_token: str, project_id: str, *, roles: Sequence[str] = (), description: str | None = None
-    ) -> tuple[GrantReference, str]:
-        """Like `create`, but also return any text that the user should see."""
+    ) -> tuple[GrantReference, Json]:
+        """Like `create`, but also return the grant as the API shows it."""
         grant: Json = {"grantee_client_id": self.client_id(), "project_id": project_id, "description": description}
         if roles:
             grant["roles"] = [{"name": name} for name in roles]
@@ -54,7 +54,7 @@ class GrantClient:
 
         grant_id = self._text(body, "service_grant", "id")
         domain_id = self._text(body, "service_grant", "domain_id")
-        return GrantReference(grant_id, domain_id), body["service_grant"].get("notice") or ""
+        return GrantReference(grant_id, domain_id), body["service_grant"]
 
     def show(self, grant_id: str) -> Json | None:
         """The grant, or None if this service holds no such grant."""

@@ -27,8 +27,8 @@ _DEFAULT_TRUSTEE = "heat"
 def stacks(cloud: Cloud, service: str, trustee: str, output: str) -> None:
     """List the Heat stacks that need their trusts.
 
-    These would lose roles under a grant, or cannot run under one. Stacks whose owner's roles lapse without a single
-    sign-on are listed too. Changes nothing. Needs an administrator's account that is
+    These would lose roles under a grant, or cannot run under one. Suspended stacks, and those whose owner's roles lapse
+    without a single sign-on, are listed too. Changes nothing. Needs an administrator's account that is
     scoped to a project, because Heat rejects the system scope.
 
     Example:  moorage delegation stacks -o json

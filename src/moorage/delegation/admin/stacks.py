@@ -1,4 +1,4 @@
-"""Report the Heat stacks that would lose roles under a grant, cannot run under one, or have roles that lapse."""
+"""Report the Heat stacks that would lose roles under a grant, cannot move to one, or have roles that lapse."""
 
 from __future__ import annotations
 
@@ -96,6 +96,10 @@ def _row(stack: JsonObject, roles: list[str], findings: Sequence[Finding], lapse
     if lapse:
         notes.append(lapse.notice)
 
+    is_suspended = stack["stack_status"].startswith("SUSPEND_")
+    if is_suspended:
+        notes.append("the stack is suspended; resume it before the update that moves it")
+
     return {
         "stack_id": stack["id"],
         "stack_name": stack["stack_name"],
@@ -105,5 +109,6 @@ def _row(stack: JsonObject, roles: list[str], findings: Sequence[Finding], lapse
         "needs_trust": always,
         "needs_trust_with_reauthentication": [finding.subject for finding in conditional],
         "membership_lapses": lapse is not None,
+        "suspended": is_suspended,
         "notes": notes,
     }

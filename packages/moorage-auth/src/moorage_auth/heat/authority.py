@@ -10,9 +10,10 @@ from keystoneauth1.exceptions import HttpError
 
 from moorage_auth.exceptions import Unavailable
 from moorage_auth.plugins.trustee import SHARED, StoredGrant, Unusable
+from moorage_auth.transport import Json
 
 from .errors import reason
-from .options import grant_client
+from .options import delegation_session, grant_client
 from .records import stored_credential
 
 
@@ -54,7 +55,7 @@ def redeem_grant(trust_id: str) -> frozenset[str] | Problem:
     SHARED.forget(plugin.reference)
     context = _context(trust_id)
     try:
-        return frozenset(context.auth_plugin.get_access(context.keystone_session).role_names)
+        return frozenset(context.auth_plugin.get_access(delegation_session(context)).role_names)
     except Unavailable:
         raise
     except HttpError as refusal:
@@ -72,8 +73,16 @@ def _explain(context: Any, grant_id: str, refusal: HttpError) -> Problem:
     if grant is None:
         return Problem(f"grant {grant_id} was deleted", dead=True)
     if grant.get("enabled") is False:
-        return Problem(f"grant {grant_id} is disabled: {grant.get('disabled_reason')}", dead=True)
+        cause = f"grant {grant_id} is disabled: {grant.get('disabled_reason')}"
+        if credential_id := application_credential_of(grant):
+            cause += f"; it depended on application credential {credential_id}"
+        return Problem(cause, dead=True)
     return Problem(grant.get("paused_reason") or reason(refusal), dead=False)
+
+
+def application_credential_of(grant: Json) -> str | None:
+    credential_id: str | None = grant.get("created_via", {}).get("app_cred_id")
+    return credential_id
 
 
 def _context(trust_id: str) -> Any:

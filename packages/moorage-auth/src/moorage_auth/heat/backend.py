@@ -35,6 +35,32 @@ class GrantBackend(KsClientWrapper):  # type: ignore[misc]
             region_name=self.auth_region_name,
         )
 
+    def server_keystone_endpoint_url(self, fallback_endpoint: str) -> str:
+        """The address at which guests log in. Heat replaces resources if it differs between two operations."""
+        url: str | None = super().server_keystone_endpoint_url(None)
+
+        token = (self.context.auth_token_info or {}).get("token", {})
+        is_delegated = is_reference(self.context.trust_id) or "OS-DELEGATION" in token
+        if url and is_delegated:
+            url = self._keystone_url()
+        return url or fallback_endpoint
+
+    def _keystone_url(self) -> str | None:
+        """A delegated token's catalog names the delegation service, so read that of the stack domain's admin."""
+        if not self.stack_domain:
+            return None
+
+        # An endpoint filter may hide some regions from the stack's project.
+        regions = {endpoint.region_name for endpoint in self._identity_endpoints(self.context.auth_plugin)}
+        for endpoint in self._identity_endpoints(self.domain_admin_auth):
+            if endpoint.region_name in regions:
+                return str(endpoint.url).rstrip("/").removesuffix("/v3") + "/v3"
+        return None
+
+    def _identity_endpoints(self, plugin: Any) -> Any:
+        catalog = plugin.get_access(self.session).service_catalog
+        return catalog.get_endpoint_data_list(service_type="identity", interface=CONF.server_keystone_endpoint_type)
+
     def _create_trust_context(self, trustor_user_id: str, trustor_proj_id: str) -> Any:
         """Heat calls this only without `patch_engine`, and does not say which stack it is for."""
         issuer = HeatIssuer(self.context)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Protocol
 
 from moorage_auth.exceptions import Unavailable
@@ -15,6 +16,28 @@ class Refused(Exception):
 
 
 @dataclass(frozen=True)
+class Lifetime:
+    """The limits of a grant that a trust does not have."""
+
+    application_credential_id: str | None = None
+    expires_at: datetime | None = None
+
+    def expires_before(self, other: Lifetime) -> bool:
+        if self.expires_at is None:
+            return False
+        return other.expires_at is None or self.expires_at < other.expires_at
+
+    def notices(self) -> Iterator[str]:
+        if self.expires_at:
+            yield f"The stack's grant expires at {self.expires_at:%Y-%m-%dT%H:%M:%SZ}"
+        if self.application_credential_id:
+            yield (
+                f"The stack's grant depends on application credential {self.application_credential_id}."
+                " Before you delete that, update the stack with its replacement or with your own login"
+            )
+
+
+@dataclass(frozen=True)
 class Credential:
     trust_id: str
     """A trust's ID or a grant's reference."""
@@ -22,6 +45,8 @@ class Credential:
     project_id: str
     notice: str = field(default="", compare=False)
     """The delegation service's warning about a new grant."""
+    lifetime: Lifetime = field(default=Lifetime(), compare=False)
+    """Known only for a new grant."""
 
     @property
     def is_grant(self) -> bool:
@@ -29,7 +54,7 @@ class Credential:
 
 
 class Issuer(Protocol):
-    """Acts for the user who creates or updates the stack. The first three methods raise Unavailable in an outage."""
+    """Acts for the user who creates or updates the stack. All but `discard` raise Unavailable in an outage."""
 
     def create_grant(self) -> Credential: ...
 
@@ -37,6 +62,8 @@ class Issuer(Protocol):
 
     def redeem(self, credential: Credential) -> frozenset[str] | None:
         """The role names of a fresh token. They are empty if the credential is paused, and None if it is dead."""
+
+    def lifetime(self, grant: Credential) -> Lifetime: ...
 
     def discard(self, credential: Credential) -> None:
         """Delete a credential that no stack uses. A failure is only logged."""
@@ -56,6 +83,7 @@ class Request:
     """False for an application credential or a delegated token, which may have only some of the user's roles."""
     busy: bool = False
     """Whether a running operation may be using the stored credential."""
+    application_credential_id: str | None = None
 
 
 @dataclass(frozen=True)
@@ -88,10 +116,12 @@ def renew(issuer: Issuer, request: Request, stored: Credential | None, store: Ca
 def choose(issuer: Issuer, request: Request, stored: Credential | None = None) -> Choice:
     """Any new credential in the result has been redeemed once."""
     choice = _choose(issuer, request, stored)
-    if choice.new is None or not choice.new.notice:
+    if choice.new is None:
         return choice
 
-    notices = [choice.notice, f"The stack's grant can pause: {choice.new.notice}"]
+    notices = [choice.notice, *choice.new.lifetime.notices()]
+    if choice.new.notice:
+        notices.append(f"The stack's grant can pause: {choice.new.notice}")
     return Choice(choice.new, ". ".join(filter(None, notices)))
 
 
@@ -115,6 +145,10 @@ def _choose(issuer: Issuer, request: Request, stored: Credential | None) -> Choi
         return _move_to_grant(issuer, request, roles or request.roles)
     if request.obstacles or not request.use_grants:
         return _return_to_trust(issuer, request, roles)
+
+    lifetime = issuer.lifetime(stored) if roles else Lifetime()
+    if lifetime.application_credential_id:
+        return _outlive_application_credential(issuer, request, roles, lifetime)
     return _add_roles(issuer, request, roles)
 
 
@@ -123,6 +157,9 @@ def _choose_new(issuer: Issuer, request: Request, trust_roles: frozenset[str] = 
     if not request.use_grants:
         trust, _ = _prove(issuer, issuer.create_trust())
         return Choice(trust)
+
+    if choice := _trust_for_application_credential(issuer, request):
+        return choice
 
     try:
         return _equal_grant(issuer, request, request.roles)
@@ -141,6 +178,43 @@ def _choose_new(issuer: Issuer, request: Request, trust_roles: frozenset[str] = 
     grant, roles = _prove(issuer, issuer.create_grant(), required)
     limits = "; ".join(filter(None, [_lacking(request.roles - roles), *request.obstacles]))
     return Choice(grant, f"Heat cannot create a trust, so the stack uses a limited grant: {limits}")
+
+
+def _trust_for_application_credential(
+    issuer: Issuer, request: Request, required: frozenset[str] = frozenset()
+) -> Choice | None:
+    """A trust survives the credential's rotation and expiry. Keystone decides whether the credential may create one."""
+    if not request.application_credential_id:
+        return None
+
+    try:
+        trust, _ = _prove(issuer, issuer.create_trust(), required)
+    except Refused:
+        return None
+    return Choice(trust, "The stack uses a trust: a grant would depend on the application credential")
+
+
+def _outlive_application_credential(
+    issuer: Issuer, request: Request, grant_roles: frozenset[str], lifetime: Lifetime
+) -> Choice:
+    """Replace a working grant that an application credential created, so that its owner can delete the credential."""
+    kept = f"The stack keeps its grant, which depends on application credential {lifetime.application_credential_id}"
+    if request.busy:
+        return Choice(None, f"{kept}: another operation is in progress")
+
+    try:
+        if choice := _trust_for_application_credential(issuer, request, grant_roles):
+            return choice
+        if request.application_credential_id == lifetime.application_credential_id:
+            return Choice(None, kept)
+        grant, roles = _prove(issuer, issuer.create_grant(), grant_roles)
+    except (Refused, Unavailable) as error:
+        return Choice(None, f"{kept}: {_cause(error)}")
+
+    if grant.lifetime.expires_before(lifetime):
+        issuer.discard(grant)
+        return Choice(None, f"{kept}: a new grant would expire sooner")
+    return _with_grant(grant, request.roles - roles)
 
 
 def _move_to_grant(issuer: Issuer, request: Request, trust_roles: frozenset[str]) -> Choice:

@@ -10,11 +10,14 @@ from typing import Any
 from heat.common import exception
 from heat.common.context import RequestContext
 from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden, NotFound, Unauthorized
+from oslo_utils.timeutils import parse_isotime
 
 from moorage_auth.exceptions import Unavailable
+from moorage_auth.reference import GrantReference
+from moorage_auth.transport import Json
 
-from .authority import Problem, redeem_grant
-from .choice import Credential, Refused, Request
+from .authority import Problem, application_credential_of, redeem_grant
+from .choice import Credential, Lifetime, Refused, Request
 from .errors import reason
 from .options import CONF, grant_client, trustee
 
@@ -46,17 +49,18 @@ class HeatIssuer:
             obstacles=tuple(obstacles),
             personal=bool(token) and _DELEGATED.isdisjoint(token),
             busy=busy,
+            application_credential_id=token.get("application_credential", {}).get("id"),
         )
 
     def create_grant(self) -> Credential:
         with _attempt("create a grant"):
-            reference, notice = grant_client(self._context).create_with_notice(
+            reference, grant = grant_client(self._context).create_and_show(
                 self._session.get_token(),
                 self._project_id,
                 roles=CONF.trusts_delegated_roles,
                 description=self._description,
             )
-        return Credential(str(reference), self._user_id, self._project_id, notice)
+        return Credential(str(reference), self._user_id, self._project_id, grant.get("notice") or "", _lifetime(grant))
 
     def create_trust(self) -> Credential:
         if not trustee().password:
@@ -96,6 +100,13 @@ class HeatIssuer:
             return False
         return True
 
+    def lifetime(self, grant: Credential) -> Lifetime:
+        reference = GrantReference.parse(grant.trust_id)
+        assert reference
+
+        with _attempt("read a grant"):
+            return _lifetime(grant_client(self._context).show(reference.grant_id) or {})
+
     def discard(self, credential: Credential) -> None:
         # Only its trustor may delete a trust, and the trust's own token impersonates them.
         is_foreign_trust = not credential.is_grant and credential.user_id != self._user_id
@@ -108,7 +119,16 @@ class HeatIssuer:
     def context_of(self, credential: Credential) -> Any:
         """The context that Heat stores for a credential."""
         values = self._context.to_dict() | {"trust_id": credential.trust_id, "trustor_user_id": credential.user_id}
-        return RequestContext.from_dict(values, overwrite=False)
+        context = RequestContext.from_dict(values)
+
+        # A new context becomes the thread's current one, and Heat 25 has no argument to prevent that.
+        self._context.update_store()
+        return context
+
+
+def _lifetime(grant: Json) -> Lifetime:
+    expiry = grant.get("expires_at")
+    return Lifetime(application_credential_of(grant), parse_isotime(expiry) if expiry else None)
 
 
 @contextmanager

@@ -6,6 +6,7 @@ import dataclasses
 from typing import Any
 
 from keystoneauth1 import loading
+from keystoneauth1.session import Session
 from oslo_config import cfg
 
 from moorage_auth.grants import GrantClient
@@ -26,6 +27,12 @@ CONF.register_opts(
             default=False,
             help="Redeem existing grants, but create only trusts. An update replaces a stack's grant with a trust.",
         ),
+        cfg.IntOpt(
+            "timeout",
+            default=10,
+            min=1,
+            help="Seconds for which a request to Heat waits for each response of the delegation service.",
+        ),
     ],
     group="service_grants",
 )
@@ -45,4 +52,10 @@ def trustee() -> Any:
 def grant_client(context: Any) -> GrantClient:
     options = trustee()
     credentials = Credentials(**{field.name: options[field.name] for field in dataclasses.fields(Credentials)})
-    return GrantClient(options.delegation_url, credentials, context.keystone_session)
+    return GrantClient(options.delegation_url, credentials, delegation_session(context))
+
+
+def delegation_session(context: Any) -> Session:
+    """An update can wait twice for a hung service, and Heat's API waits only 60 seconds for the engine by default."""
+    keystone = context.keystone_session
+    return Session(session=keystone.session, verify=keystone.verify, timeout=CONF.service_grants.timeout)

@@ -14,6 +14,8 @@ from heat.objects.user_creds import UserCreds
 
 from .choice import Credential
 
+MAX_EVENT_LENGTH = 255
+
 
 def stored_credential(context: Any, stack: Any) -> Credential | None:
     row = UserCreds.get_by_id(context, stack.user_creds_id) if stack.user_creds_id else None

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import logging
+import textwrap
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
@@ -27,7 +28,7 @@ from .choice import choose, describe, renew
 from .errors import as_heat_errors
 from .issuer import HeatIssuer
 from .options import CONF, grant_client
-from .records import replace_credential, stored_credential
+from .records import MAX_EVENT_LENGTH, replace_credential, stored_credential
 from .templates import needs_trust
 
 LOG = logging.getLogger(__name__)
@@ -135,5 +136,7 @@ def _obstacles(*stacks: Any) -> list[str]:
 def _report(stack: Any, action: str, notice: str) -> None:
     if notice:
         LOG.warning("Stack %s (%s): %s", stack.name, stack.id, notice)
+
+    for part in textwrap.wrap(notice, MAX_EVENT_LENGTH, break_on_hyphens=False):
         # Clients that wait for a stack would take any other status for the operation's end.
-        stack._add_event(action, stack.IN_PROGRESS, notice)
+        stack._add_event(action, stack.IN_PROGRESS, part)

@@ -17,6 +17,7 @@ from heat.objects.stack import Stack as StackRecord
 
 from .authority import Problem, find_problem, stored_trust_id
 from .errors import as_heat_errors
+from .records import MAX_EVENT_LENGTH
 
 
 def install() -> None:
@@ -55,8 +56,11 @@ def _report(stack: Any, problem: Problem) -> None:
     is_idle = stack.convergence and stack.status == stack.COMPLETE and stack.action not in (stack.SUSPEND, stack.DELETE)
     if problem.dead and is_idle:
         stack.state_set(stack.CHECK, stack.FAILED, message)
+        if stack.defer_state_persist():  # Heat 25 leaves this status to the release of a lock, which nobody holds
+            stack._persist_state()
         return
+
     # A repeating alarm must not push the stack's history out of its limited list of events.
     latest = Event.get_all_by_stack(stack.context, stack.id, limit=1)  # newest first
-    if not latest or latest[0].resource_status_reason != message[:255]:
+    if not latest or latest[0].resource_status_reason != message[:MAX_EVENT_LENGTH]:
         stack._add_event("SIGNAL", stack.FAILED, message)

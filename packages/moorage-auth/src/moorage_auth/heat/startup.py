@@ -12,9 +12,9 @@ from keystoneauth1.exceptions import OptionError
 from keystoneauth1.loading import load_auth_from_conf_options
 
 from .options import CONF, trustee
+from .releases import check_methods, check_series
 
 BACKEND = "moorage_auth.heat.backend.GrantBackend"
-TESTED_VERSIONS = ("27.0.1",)
 
 
 class StartupHook:
@@ -46,13 +46,14 @@ def _start() -> None:
 
 
 def _patch_engine() -> None:
-    if (installed := version("openstack-heat")) not in TESTED_VERSIONS:
-        raise ValueError(
-            f"[service_grants] patch_engine: tested only with Heat {', '.join(TESTED_VERSIONS)}, but this is "
-            f"{installed}; install a tested version, upgrade moorage-auth or set the option to false"
-        )
+    check_series(version("openstack-heat"))
+
+    from heat.engine.service import EngineService
+    from heat.engine.stack import Stack
+
     from . import renewal, signals
 
+    check_methods(Stack, EngineService)
     renewal.install()
     signals.install()
 
