@@ -92,6 +92,19 @@ class Cloud:
     def bob(self):
         return self.user("member")
 
+    @property
+    def authtoken_options(self):
+        """`[keystone_authtoken]` for an API that validates tokens with the service's account."""
+        return {
+            "auth_type": "password",
+            "auth_url": self.url,
+            "user_id": self.account.id,
+            "password": PASSWORD,
+            "project_id": self.account.project_id,
+            "www_authenticate_uri": self.url,
+            "interface": "public",
+        }
+
     def login(self, method, credentials, scope=None):
         auth = {"identity": {"methods": [method], method: credentials}, **({"scope": scope} if scope else {})}
         response = requests.post(f"{self.url}/auth/tokens?nocatalog", json={"auth": auth})
