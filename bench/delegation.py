@@ -8,6 +8,7 @@ The facade validates with the token of one service user, as `auth_token` does. H
 """
 
 import asyncio
+import os
 import random
 import sys
 import time
@@ -30,7 +31,7 @@ from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
-from bench import sizing
+from bench import commits, sizing
 from bench.peer_hydra import Hydra, hydra
 from bench.plan import Plan, alternated
 from bench.subprocesses import ENVIRONMENT
@@ -59,13 +60,14 @@ def measure(plan: Plan) -> list[Row]:
 
 @asynccontextmanager
 async def service_process(
-    cloud: Any, directory: Path, *command: str, **sections: Any
+    cloud: Any, directory: Path, *command: str, checkout: Path | None = None, **sections: Any
 ) -> AsyncIterator[tuple[Service, psutil.Process]]:
     port = free_port()
     config = configure(directory, cloud.url, interface_metrics={"tcp_address": f"127.0.0.1:{port}"}, **sections)
     await create_store(config)
     argv = [sys.executable, "-m", *command, str(directory / "delegation.conf")]
-    environment = {"PYTHONPATH": ENVIRONMENT["PYTHONPATH"]}
+    sources = [commits.using(checkout)["PYTHONPATH"]] if checkout else []
+    environment = {"PYTHONPATH": os.pathsep.join([*sources, ENVIRONMENT["PYTHONPATH"]])}
     with running(Command("delegation", argv, directory, environment), port=port) as process:
         async with open_context(config) as ctx, aiohttp.ClientSession() as session:
             service = Service(ctx, cloud, directory, session)

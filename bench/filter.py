@@ -20,7 +20,6 @@ import webob
 from keystonemiddleware import auth_token
 from tests.delegation.cloud import Cloud, running_cloud
 from tests.delegation.integrations.wsgi import protect
-from tests.real.keystone import PASSWORD
 
 from bench.delegation import compare, local_rate, rate, service_process
 from bench.plan import Plan
@@ -97,19 +96,7 @@ def _request(cloud: Cloud, factory: Callable, token: str, **options: str) -> Wor
     def send() -> None:
         assert call(token).status_code == 200
 
-    call = protect(
-        factory,
-        application,
-        auth_type="password",
-        auth_url=cloud.url,
-        user_id=cloud.account.id,
-        password=PASSWORD,
-        project_id=cloud.account.project_id,
-        www_authenticate_uri=cloud.url,
-        interface="public",
-        token_cache_time=300,
-        **options,
-    )
+    call = protect(factory, application, token_cache_time=300, **cloud.authtoken_options, **options)
     send()
     return send
 
@@ -124,7 +111,7 @@ def _requests_per_call(work: Work) -> Row:
 
 
 def _overhead(plan: Plan, ours: Work, stock: Work) -> Row:
-    our_times, stock_times = zip(*[_median_times(plan, ours, stock) for _ in range(plan.repetitions)], strict=True)
+    our_times, stock_times = zip(*[median_times(plan, ours, stock) for _ in range(plan.repetitions)], strict=True)
     ratio = paired(our_times, stock_times)
 
     raw = {"ours": spread(our_times, "µs"), "peer": spread(stock_times, "µs")}
@@ -132,7 +119,7 @@ def _overhead(plan: Plan, ours: Work, stock: Work) -> Row:
     return Row(title, *ratio.sides("µs"), str(ratio), "< 1.05 x", ratio.median < 1.05, raw)
 
 
-def _median_times(plan: Plan, *sides: Work) -> list[float]:
+def median_times(plan: Plan, *sides: Work) -> list[float]:
     microseconds: dict[Work, list[float]] = {work: [] for work in sides}
     deadline = time.monotonic() + plan.seconds
     while time.monotonic() < deadline:

@@ -44,6 +44,7 @@ SECTIONS = {
             ],
             "workloads": ["workload logins", "RSS"],
             "filter": ["the filter"],
+            "isolation": ["valid logins", "frozen"],
             "heat": ["Heat scale-up, against"],
             "panel": ["API requests"],
         },
