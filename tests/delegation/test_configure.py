@@ -59,12 +59,19 @@ def test_default_route_is_the_filter(run, words, paste_file, types):
     assert "#resolve_tokens = true" in str(snippets)
 
 
-@pytest.mark.parametrize("service", ["aodh", "mistral", "ironic", "magnum", "octavia", "zaqar"])
+@pytest.mark.parametrize("service", ["aodh", "mistral", "ironic", "magnum", "zaqar"])
 def test_service_that_cannot_load_the_filter_gets_the_facade(run, service):
     snippets = run(service)
 
     assert "/services/" in authtoken(snippets)["auth_url"]
     assert "availability" in str(snippets)
+
+
+def test_octavia_loads_the_filter_through_a_wsgi_module(run):
+    snippets = run("octavia")
+
+    assert merged(snippets).sections() == ["delegation_auth"]
+    assert merged(snippets, ".ini")["uwsgi"]["module"] == "moorage_auth.octavia_wsgi:application"
 
 
 def test_placement_needs_no_change(run):
