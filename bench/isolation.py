@@ -8,14 +8,17 @@ for the worker. A delegated caller polls once per second. One filter's service i
 are empty. Its first request waits for the timeout, which has a row of its own and is not part of the p95.
 
 For the comparison with release 0.4.0, redemptions have Keystone simulated in process, and are per CPU-second of the
-service. The two filters take turns request by request.
+service. Both services run at once, because the machine's speed varies by more than the goal's 5%. The two filters take
+turns request by request.
 """
 
+import asyncio
 import statistics
 import sys
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -30,7 +33,7 @@ from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness
 
 from bench import commits
-from bench.delegation import Call, Measurement, compare, rate, service_process
+from bench.delegation import Call, Measurement, rate, service_process
 from bench.filter import median_times
 from bench.plan import Plan, alternated
 from bench.steady import BASELINE
@@ -183,11 +186,17 @@ async def _redemptions(plan: Plan, release: Path) -> Row:
             service_process(STATIC_CLOUD, plan.folder / name, "bench.delegation_server", checkout=checkout)
         )
         redeem = partial(service.redeem, await service.grant(static_user("alice")))
-        return partial(rate, plan, [redeem] * 64, clock=lambda: sum(process.cpu_times()[:2]))
+        return partial(
+            rate, replace(plan, seconds=3 * plan.seconds), [redeem] * 32, clock=lambda: sum(process.cpu_times()[:2])
+        )
 
     async with AsyncExitStack() as stack:
         sides = await start("current", ROOT), await start("released", release)
-        return await compare(plan, "redemptions per CPU-second, against 0.4.0", *sides, 0.95)
+        pairs = [await asyncio.gather(*(side() for side in sides)) for _ in range(plan.repetitions)]
+
+    ratio = paired(*zip(*pairs, strict=True))
+    title = "redemptions per CPU-second, against 0.4.0"
+    return Row(title, *ratio.sides("/s"), str(ratio), ">= 0.95 x", ratio.median >= 0.95)
 
 
 def _p95(times: Sequence[float]) -> float:
