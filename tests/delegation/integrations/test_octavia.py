@@ -35,7 +35,11 @@ cert_manager = local_cert_manager
 CREATE_TABLES = """
 import sys, sqlalchemy
 from octavia.db import base_models, models
-base_models.BASE.metadata.create_all(sqlalchemy.create_engine(sys.argv[1]))
+rows = {models.ProvisioningStatus: "PENDING_CREATE", models.OperatingStatus: "OFFLINE", models.LBTopology: "SINGLE"}
+with sqlalchemy.create_engine(sys.argv[1]).begin() as connection:
+    base_models.BASE.metadata.create_all(connection)
+    for model, name in rows.items():
+        connection.execute(sqlalchemy.insert(model).values(name=name))
 """
 SERVE = """
 import pkgutil, sys
