@@ -10,7 +10,7 @@ import threading
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from functools import partial
-from time import monotonic, sleep
+from time import perf_counter, sleep
 from typing import Any
 
 from moorage_auth.exceptions import Unavailable, Unreachable
@@ -43,7 +43,7 @@ class CircuitBreaker:
 
         while True:
             self._require_closed(key)
-            started = monotonic()
+            started = perf_counter()
             try:
                 response = send()
             except Unavailable as error:
@@ -81,7 +81,7 @@ class CircuitBreaker:
 
 
 def _stalls(send: Send) -> bool:
-    started = monotonic()
+    started = perf_counter()
     try:
         send()
     except Unavailable:
@@ -90,7 +90,7 @@ def _stalls(send: Send) -> bool:
 
 
 def _has_stalled(started: float) -> bool:
-    return monotonic() - started >= STALL_SECONDS
+    return perf_counter() - started >= STALL_SECONDS
 
 
 @dataclass(frozen=True)
