@@ -313,7 +313,7 @@ def explain_refusal(claims: dict[str, Any], name: str, now: float) -> str:
             f"The token lives for {expires - issued:.0f} seconds. Request at most {DEFAULT_MAX_LIFETIME}"
             f" (expirationSeconds in a pod), unless the cloud allows its issuer more. {advice}"
         )
-    return f"The token's audience and times are right. {advice}"
+    return f"The token's audience and times are right. Its grant may have been revoked. {advice}"
 
 
 # The cloud

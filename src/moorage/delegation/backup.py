@@ -77,12 +77,13 @@ async def restore_backup(
         fix = f"Give it once for every node. This node's is {config.delegation.audit_directory}"
         raise RefusedError("--audit-directory", "is needed to keep later revocations", fix)
     if losses and not accept_lost_revocations:
-        raise RefusedError(
-            "--audit-directory",
-            f"later revocations would be lost: {join_limited(losses, _MAX_LISTED, '; ')}",
-            "Use a newer backup, or give the audit directory of every node with its rotated files. For a node that was"
-            " lost before the backup, pass --retire-node NAME. As a last resort, pass --accept-lost-revocations",
-        )
+        fixes = ["Use a newer backup, or give the audit directory of every node with its rotated files"]
+        if not retired:
+            fixes.append("For a node that was lost before the backup, pass --retire-node NAME")
+        fixes.append("As a last resort, pass --accept-lost-revocations")
+
+        problem = f"later revocations would be lost: {join_limited(losses, _MAX_LISTED, '; ')}"
+        raise RefusedError("--audit-directory", problem, ". ".join(fixes))
 
     async with AsyncExitStack() as stack:
         # Without a guard: after a trial restore, the nodes must not expect these changes in their own store.

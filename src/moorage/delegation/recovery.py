@@ -36,8 +36,8 @@ class NodeState(StrEnum):
     """This node has taken its place, with another audit log."""
 
     # The rest apply while the store is marked.
-    MISSES_NOTHING = "misses nothing"
-    MISSES_CHANGES = "misses changes"
+    NOTHING_MISSING = "nothing missing"
+    CHANGES_MISSING = "changes missing"
     NO_REPORT = "no report"
     UNKNOWN = "unknown node"
     """It misses changes, but nothing shows that it has served this store."""
@@ -117,7 +117,7 @@ async def clear_mark(config: Config, ignored: Collection[str] = ()) -> bool:
 
 
 def _refuse_real_rollback(status: StoreStatus, where: str) -> None:
-    if witnesses := status.nodes_in(NodeState.MISSES_CHANGES):
+    if witnesses := status.nodes_in(NodeState.CHANGES_MISSING):
         raise RefusedError(
             where,
             f"was rolled back: it lacks changes that are known to {', '.join(map(str, witnesses))}",
@@ -155,14 +155,14 @@ async def _read_status(config: Config, store: Store) -> StoreStatus:
 
     if mark:
         states = dict.fromkeys(last_served, NodeState.NO_REPORT)
-        states[this_node] = NodeState.MISSES_NOTHING
+        states[this_node] = NodeState.NOTHING_MISSING
         for report in _reports(mark, stored):
             states[report.node] = _reported_state(report, is_registered=report.node in last_served)
     else:
         states = {node: _ordinary_state(node, this_node) for node in last_served}
 
     if missing:
-        states[this_node] = NodeState.MISSES_CHANGES
+        states[this_node] = NodeState.CHANGES_MISSING
     return StoreStatus([NodeStatus(node, state, last_served.get(node)) for node, state in states.items()], mark)
 
 
@@ -180,9 +180,9 @@ def _reports(mark: list[Entry], stored: Checkpoint) -> list[Report]:
 
 def _reported_state(report: Report, *, is_registered: bool) -> NodeState:
     if not report.missing:
-        return NodeState.MISSES_NOTHING
+        return NodeState.NOTHING_MISSING
     if is_registered or report.shares_history:
-        return NodeState.MISSES_CHANGES
+        return NodeState.CHANGES_MISSING
     return NodeState.UNKNOWN
 
 

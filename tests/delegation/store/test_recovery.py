@@ -168,7 +168,7 @@ async def test_a_wrong_mark_names_its_node_and_is_cleared(nodes, node, grant):
     assert spare in failure.value.detail
     assert spare not in (await node.request("GET", "/readyz")).message
     listed = json.loads((await run_on_b(nodes, "store", "status", "--output=json")).stdout)
-    assert [each["state"] for each in listed] == ["misses nothing", "misses nothing", "unknown node"]
+    assert [each["state"] for each in listed] == ["nothing missing", "nothing missing", "unknown node"]
 
     with pytest.raises(RefusedError, match=f"--ignore-node {spare}"):
         await run_on_b(nodes, "store", "clear-mark")

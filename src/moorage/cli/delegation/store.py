@@ -56,7 +56,7 @@ def status(config_path: Path, output: str) -> None:
         },
     )
 
-    if found.nodes_in(NodeState.MISSES_CHANGES):
+    if found.nodes_in(NodeState.CHANGES_MISSING):
         click.echo("warning: the store was rolled back. Back it up, and restore it with every node's log", err=True)
     elif found.mark:
         click.echo(

@@ -48,14 +48,18 @@ def _is_from_upgrade(change: ChangeId) -> bool:
 
 
 def refuse_foreign_node(directory: Path, node: Checkpoint, store: Checkpoint, location: str) -> None:
-    if is_foreign(node, store):
-        raise RefusedError(
-            "delegation.audit_directory",
-            f"{directory} has the history of another store than {location}",
-            "Check [storage]. If the other store was a trial, move the directory away. If it was in use, this one may"
-            " lack its revocations: run `moorage delegation backup`, then `moorage delegation restore` into an empty"
-            " store with the audit directory of every node",
+    if not is_foreign(node, store):
+        return
+
+    fix = "Correct [storage]. To add this node to this store instead, move the directory away"
+    if node.shares_history(store):
+        fix = (
+            "Check [storage]. If the other store was a trial, move the directory away. If it replaced this one, this"
+            " one may lack revocations: run `moorage delegation backup`, then `moorage delegation restore` into an"
+            " empty store with the audit directory of every node"
         )
+    problem = f"{directory} has the history of another store, not of {location}"
+    raise RefusedError("delegation.audit_directory", problem, fix)
 
 
 def refuse_unrelated_logs(checkpoints: Mapping[Path, Checkpoint], backup: Checkpoint) -> None:
@@ -72,6 +76,6 @@ def refuse_unrelated_logs(checkpoints: Mapping[Path, Checkpoint], backup: Checkp
         if store_ids(checkpoint) and not checkpoint.shares_history(related):
             raise RefusedError(
                 str(path.parent),
-                "is the audit directory of another store than that of the backup",
+                "is the audit directory of another store, not of the one that was backed up",
                 "Leave it out, or move it away if it is this node's own",
             )
