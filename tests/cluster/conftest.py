@@ -16,6 +16,8 @@ ORDER = (
     "delegation",
     "agent",
     "causes",
+    "nodes",
+    "gitops",
     "uninstall",
 )
 """Files that are not listed run last, on a cluster without Moorage."""

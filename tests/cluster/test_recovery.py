@@ -5,8 +5,8 @@ import re
 import pytest
 from tests.cluster.clients import ADMIN_PROJECT, Keystone, call
 from tests.cluster.cluster import SYSTEM, eventually
+from tests.cluster.mariadb_keystone import documents
 from tests.docs.commands import blocks
-from tests.real.database import NAME, USER
 from tests.real.mariadb import mariadb
 
 BACKUP = "docs/guides/backup.md"
@@ -26,18 +26,7 @@ def deployed(cluster, database, directory):
     """The LDAP example on MariaDB. With `deletionPolicy: Delete`, its keys have an owner, which a restore must drop."""
     cluster.install()
     cluster.create_namespace("openstack")
-    cluster.store_secret("openstack", "keystone-db", username=USER, password=database.password)
-
-    documents = cluster.example("keystone-ldap/*.yaml", ("ldap://127.0.0.1:10389", directory.url))
-    [spec] = [item["spec"] for item in documents if item["kind"] == "Keystone"]
-    spec["deletionPolicy"] = "Delete"
-    spec["database"] = {
-        "host": cluster.host,
-        "port": database.port,
-        "database": NAME,
-        "secretRef": {"name": "keystone-db"},
-    }
-    cluster.apply("openstack", *documents)
+    cluster.apply("openstack", *documents(cluster, database, directory, deletionPolicy="Delete"))
     cluster.wait("openstack", BACKEND)
 
     yield

@@ -1,7 +1,8 @@
 #!/bin/bash
-# `make cluster`: install the tools, build the images, start a one-node cluster, run tests/cluster and stop it again.
+# `make cluster`: install the tools, build the images, start a cluster, run tests/cluster and stop it again.
 # With CLUSTER_KUBECONFIG, the images are pushed to REGISTRY and the tests run on that cluster instead.
 # With LDAP=1, only the images and tests of Keystone with LDAP, and of the upgrade from the latest release, are included.
+# The cluster has two nodes, or one with LDAP=1 or IPV6=1. NODES overrides that.
 # With BUILD_ONLY=1, it stops after the images.
 . "$(dirname "$0")/common.sh"
 cd "$HERE/../.."
@@ -19,6 +20,7 @@ else
   REGISTRY=localhost
 fi
 export REGISTRY
+[ -n "${LDAP:-}${IPV6:-}" ] || export NODES=${NODES:-2}
 
 mkdir -p "$CLUSTER_HOME"
 exec 9>"$CLUSTER_HOME/lock"
@@ -28,6 +30,7 @@ echo "== tools"
 tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables netavark runc
 .venv/bin/python tools/conformance.py etcd kubernetes
 [ -n "${LDAP:-}" ] || .venv/bin/python tools/keycloak.py
+[ -n "${LDAP:-}" ] || .venv/bin/python tools/conformance.py gitops
 
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
   # The tests replace and delete these, so they must never run on a cluster that is in use.

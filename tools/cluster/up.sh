@@ -1,5 +1,5 @@
 #!/bin/bash
-# Start a one-node cluster in namespaces and cgroups of its own, and import the images.
+# Start a cluster in namespaces and cgroups of its own, and import the images. NODES=2 adds a second node.
 . "$(dirname "$0")/common.sh"
 [ ! -e "$STATE" ] || fail "a cluster already exists. Run tools/cluster/down.sh first"
 mkdir -p "$STATE/log"
@@ -27,5 +27,5 @@ if ! { within 400 settled && [ -e "$STATE/ready" ]; }; then
   tail "$STATE/log/node" >&2
   fail "the node did not start"
 fi
-find "$CLUSTER_HOME/images" -name '*.tar' -print0 |
-  xargs --null --max-args=1 "$HERE/enter.sh" ctr --namespace k8s.io images import >/dev/null
+[ "${NODES:-1}" = 1 ] || "$HERE/enter.sh" "$HERE/worker.sh"
+"$HERE/import-images.sh"
