@@ -578,7 +578,7 @@ spec:
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                        description: 'Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.'
+                        description: By default, replicas prefer different nodes and zones. An empty list turns that off.
                         maxItems: 16
                       priorityClassName:
                         type: string
@@ -778,7 +778,7 @@ spec:
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                        description: 'Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.'
+                        description: By default, replicas prefer different nodes and zones. An empty list turns that off.
                         maxItems: 16
                       priorityClassName:
                         type: string
@@ -939,7 +939,7 @@ spec:
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                        description: 'Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.'
+                        description: By default, replicas prefer different nodes and zones. An empty list turns that off.
                         maxItems: 16
                       priorityClassName:
                         type: string
@@ -1228,7 +1228,7 @@ spec:
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                        description: 'Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.'
+                        description: By default, replicas prefer different nodes and zones. An empty list turns that off.
                         maxItems: 16
                       priorityClassName:
                         type: string

@@ -299,7 +299,7 @@ spec:
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                    description: 'Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.'
+                    description: By default, replicas prefer different nodes and zones. An empty list turns that off.
                     maxItems: 16
                   priorityClassName:
                     type: string

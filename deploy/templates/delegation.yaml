@@ -102,7 +102,10 @@ spec:
             preStop: {exec: {command: [sleep, "5"]}}
       volumes: {{- include "moorage.delegation.volumes" . | nindent 8 }}
   volumeClaimTemplates:
-    - metadata: {name: data}
+    # The API server adds apiVersion and kind, so Argo CD would report a difference without them.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $service.volume.storageClassName }}

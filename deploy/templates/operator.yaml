@@ -29,6 +29,8 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
+          # Pods that a rollout is about to replace do not count.
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels: {{- include "moorage.selector" . | nindent 14 }}
       securityContext: {{- include "moorage.podSecurityContext" . | nindent 8 }}

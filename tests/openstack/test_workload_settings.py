@@ -1,5 +1,7 @@
 """Resources, node placement and the cluster's domain in everything that the examples render."""
 
+import copy
+
 import pytest
 from tests.keystone.folders import CASES
 from tests.keystone.service import given
@@ -12,10 +14,12 @@ from moorage.keystone.service import manifests
 from moorage.keystone.service.render import desired_state
 from moorage.node.pods.environment import PodContext, environment
 from moorage.openstack.jobs import JobReasons, next_step
+from moorage.openstack.placement import PREFERRED
 from moorage.openstack.pods import REQUIRED
 from moorage.pocketid.instance.workload.pods import Keys, server_container, template
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.runtime.children import Remove
+from moorage.runtime.drift import contains
 from moorage.runtime.serving import parse_bind
 from moorage.runtime.webhook.server import WebhookLocation
 
@@ -44,13 +48,38 @@ def test_sidecar_resources_can_be_set():
     assert {item["name"] for item in found if item["resources"] == resources} == {"federation-proxy"}
 
 
+def test_spreading_needs_no_zone_label_and_counts_only_current_replicas():
+    pods = [pod for kind, pod in pod_specs(children()) if kind == "Deployment"]
+    assert len(pods) > 3
+    for pod in pods:
+        [hosts] = pod["topologySpreadConstraints"]
+        [zones] = [item["podAffinityTerm"] for item in pod["affinity"]["podAntiAffinity"][PREFERRED]]
+        assert (hosts["topologyKey"], hosts["whenUnsatisfiable"]) == ("kubernetes.io/hostname", "ScheduleAnyway")
+        assert zones["topologyKey"] == "topology.kubernetes.io/zone"
+        assert hosts["matchLabelKeys"] == zones["matchLabelKeys"] == ["pod-template-hash"]
+
+
+def test_an_empty_list_turns_spreading_off():
+    for _, pod in pod_specs(children({"topologySpreadConstraints": []})):
+        assert not pod.get("topologySpreadConstraints")
+        assert PREFERRED not in pod.get("affinity", {}).get("podAntiAffinity", {})
+
+
+def test_a_field_that_older_api_servers_drop_is_not_drift():
+    desired = next(pod for kind, pod in pod_specs(children()) if kind == "Deployment")
+    stored = copy.deepcopy(desired)
+    del stored["affinity"]["podAntiAffinity"][PREFERRED][0]["podAffinityTerm"]["matchLabelKeys"]
+    assert contains(stored, desired)
+
+
 def test_placement_reaches_every_pod_but_jobs_omit_anti_affinity():
     pods = list(pod_specs(children({**PLACEMENT, "affinity": AFFINITY})))
     assert {kind for kind, _ in pods} == {"Deployment", "Job", "CronJob"}
     for kind, pod in pods:
         assert {name: pod[name] for name in PLACEMENT} == PLACEMENT
         assert pod["affinity"]["nodeAffinity"] == NODES
-        assert ("podAntiAffinity" in pod["affinity"]) == (kind == "Deployment")
+        repelled = pod["affinity"].get("podAntiAffinity", {}).get(REQUIRED, ())
+        assert (TERM in repelled) == (kind == "Deployment")
         # An embedded database adds its own term.
         has_claim = any("persistentVolumeClaim" in volume for volume in pod["volumes"])
         first, *more = pod["affinity"]["podAffinity"][REQUIRED]

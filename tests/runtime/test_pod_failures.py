@@ -154,3 +154,31 @@ def test_the_cause_of_a_failed_pull_is_not_buried_under_repetitions_of_the_image
     message = f'failed to pull and unpack image "{IMAGE}": failed to resolve reference "{IMAGE}": 401 Unauthorized'
     failing = with_container(state={"waiting": {"reason": "ErrImagePull", "message": message}})
     assert pod_failure(failing, redact) == f'cannot pull image "{IMAGE}" (ErrImagePull): 401 Unauthorized'
+
+
+def on_lost_node(**metadata):
+    conditions = [{"type": "ContainersReady", "status": "True"}, {"type": "Ready", "status": "False"}]
+    lost = pod(phase="Running", conditions=conditions)
+    lost["metadata"] |= metadata
+    lost["spec"]["nodeName"] = "worker-2"
+    return lost
+
+
+def test_a_lost_node_is_named_unless_a_readiness_gate_may_be_the_cause():
+    lost = on_lost_node()
+    assert "worker-2" in failure_messages([lost], redact)[SERVING]
+    assert not has_container_error(lost)
+
+    lost["spec"]["readinessGates"] = [{"conditionType": "example.org/registered"}]
+    assert failure_messages([lost], redact) == {}
+
+
+def test_an_evicted_pod_on_a_lost_node_is_named_only_while_something_waits():
+    evicted = {"deletionTimestamp": "2026-03-01T11:00:00Z"}
+    replica = on_lost_node(**evicted)
+    replacement = pod(phase="Pending", conditions=[{"type": "PodScheduled", "status": "False"}])
+    of_job = on_lost_node(**evicted, labels={"batch.kubernetes.io/job-name": "db-sync"})
+
+    assert failure_messages([replica], redact) == {}
+    assert "out-of-service" in failure_messages([replica, replacement], redact)[SERVING]
+    assert "worker-2" in failure_messages([of_job], redact)["db-sync"]

@@ -115,7 +115,8 @@ def next_step(
 
     state = job_state(live)
     if state == "ending":
-        return Waiting(reasons.running, f'Job "{name}" from the previous run is terminating', after=reasons.poll)
+        cause = f": {pod_failure}" if pod_failure else ""
+        return Waiting(reasons.running, f'Job "{name}" from the previous run is terminating{cause}', after=reasons.poll)
     if input_hash(live) != input_hash(desired):
         return Remove(JOB, live, "Foreground")
 

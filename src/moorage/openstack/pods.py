@@ -10,7 +10,7 @@ from moorage.core.digest import content_hash
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
 
-from . import uwsgi
+from . import placement, uwsgi
 from .database import CHECK_COMMAND, TLS_CHECK_COMMAND, connection_env
 from .database_tls import tls_directory, tls_volume_source
 from .profile import ServiceInstance, ServiceProfile
@@ -25,7 +25,7 @@ SECURITY_CONTEXT: Final = {
     "readOnlyRootFilesystem": True,
     "capabilities": {"drop": ["ALL"]},
 }
-REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
+REQUIRED: Final = placement.REQUIRED
 SECRET_MODE: Final = 0o400
 _DEFAULT_RESOURCES: Final = {
     "requests": {"cpu": "100m", "memory": "256Mi"},
@@ -100,12 +100,9 @@ def deployment_template(
     component: str = API,
 ) -> JsonObject:
     """Build the template of a long-running component. A new database `connection` URL restarts its pods."""
-    spread = settings.topology_spread_constraints
-    pod = {
-        **_pod_spec(instance, settings, container, volumes),
-        "terminationGracePeriodSeconds": settings.grace,
-        "topologySpreadConstraints": _default_spread(instance) if spread is None else list(spread),
-    }
+    pod = {**_pod_spec(instance, settings, container, volumes), "terminationGracePeriodSeconds": settings.grace}
+    pod = placement.with_spread(pod, instance, settings)
+
     digest = content_hash({"connection": connection.encode()})
     metadata = {
         "labels": {**instance.labels, **instance.selector(component)},
@@ -174,7 +171,7 @@ def _pod_spec(
             "fsGroup": uid,
             "seccompProfile": {"type": "RuntimeDefault"},
         },
-        **_placement(instance, settings),
+        **placement.node_fields(instance, settings),
     }
     if embedded:
         claim = {"persistentVolumeClaim": {"claimName": f"{instance.name}-data"}}
@@ -192,24 +189,6 @@ def _pod_spec(
     return {**pod, "containers": [{**defaults, **container}]}
 
 
-def _placement(instance: ServiceInstance, settings: Deployment) -> JsonObject:
-    """Return the fields that choose a node and let it pull the images."""
-    affinity = settings.affinity.to_wire() if settings.affinity else {}
-    if instance.database.embedded is not None:
-        # The volume attaches to one node, which the Jobs and both pods of a rollout must share.
-        term = {"labelSelector": {"matchLabels": instance.selector()}, "topologyKey": "kubernetes.io/hostname"}
-        declared = affinity.get("podAffinity", {})
-        affinity = {**affinity, "podAffinity": {**declared, REQUIRED: [*(declared.get(REQUIRED) or ()), term]}}
-    fields = {
-        "imagePullSecrets": [item.to_wire() for item in settings.image_pull_secrets or ()],
-        "nodeSelector": settings.node_selector,
-        "tolerations": [item.to_wire() for item in settings.tolerations or ()],
-        "affinity": affinity,
-        "priorityClassName": settings.priority_class_name,
-    }
-    return {name: value for name, value in fields.items() if value}
-
-
 def _database_check(instance: ServiceInstance, settings: Deployment) -> JsonObject:
     mounts = [volume.mount for volume in database_tls_volumes(instance)]
     return {
@@ -222,15 +201,3 @@ def _database_check(instance: ServiceInstance, settings: Deployment) -> JsonObje
         "securityContext": SECURITY_CONTEXT,
         "terminationMessagePolicy": "FallbackToLogsOnError",
     }
-
-
-def _default_spread(instance: ServiceInstance) -> list[JsonObject]:
-    return [
-        {
-            "maxSkew": 1,
-            "topologyKey": key,
-            "whenUnsatisfiable": "ScheduleAnyway",
-            "labelSelector": {"matchLabels": instance.selector()},
-        }
-        for key in ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
-    ]

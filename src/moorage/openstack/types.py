@@ -252,7 +252,7 @@ class Deployment(Model):
         ),
     )
     topology_spread_constraints: tuple[dict[str, Any], ...] | None = field(
-        None, doc="Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.", max_items=16
+        None, doc="By default, replicas prefer different nodes and zones. An empty list turns that off.", max_items=16
     )
     priority_class_name: str | None = field(
         None, doc="Priority class of the pods.", max_length=253, pattern=f"^$|{DNS_SUBDOMAIN}"

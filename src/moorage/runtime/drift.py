@@ -35,6 +35,8 @@ def contains(live: Any, desired: Any) -> bool:
 def _holds(live: Mapping[str, Any], name: str, value: Any) -> bool:
     if name in live:
         return contains(live[name], value)
+    if name == "matchLabelKeys":
+        return True  # before Kubernetes 1.31, the API server drops it from affinity terms
     return value is None or value in ({}, [])
 
 

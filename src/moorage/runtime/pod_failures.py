@@ -37,10 +37,18 @@ _SIGKILL: Final = 137
 
 def failure_messages(pods: Iterable[JsonObject], clean: Clean) -> dict[str, str]:
     """Return the newest failing pod's message for each Job name."""
+    pods = list(pods)
     found = {}
     for owner, members in troubled_pods(pods).items():
         if message := next(filter(None, (pod_failure(pod, clean) for pod in members)), ""):
             found[owner] = message
+
+    # An evicted pod never finishes terminating on a lost node. It holds up its Job, and may hold up its replacement.
+    for pod in filter(is_terminating, pods):
+        owner = job_name(pod)
+        is_waited_for = owner != SERVING or owner in found
+        if is_waited_for and _is_on_lost_node(pod):
+            found[owner] = "; ".join(filter(None, (found.get(owner), _lost_node_message(pod))))
     return found
 
 
@@ -99,6 +107,9 @@ def _works(pod: JsonObject) -> bool:
 
 
 def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
+    if _is_on_lost_node(pod):
+        yield _lost_node_message(pod)
+
     status = _status(pod)
     scheduled = pod_condition(pod, "PodScheduled")
     if scheduled.get("status") == "False":
@@ -110,6 +121,22 @@ def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
     containers = _unfinished_containers(pod)
     yield from filter(None, (_crash(pod, item, clean) for item in containers))
     yield from filter(None, (_not_started(pod, item, clean) for item in containers))
+
+
+def _is_on_lost_node(pod: JsonObject) -> bool:
+    """Kubernetes marks the pods of such a node as not ready, and leaves the kubelet's last report of the containers."""
+    if (pod.get("spec") or {}).get("readinessGates"):
+        return False  # a gate has the same effect
+
+    containers_were_ready = pod_condition(pod, "ContainersReady").get("status") == "True"
+    return containers_were_ready and pod_condition(pod, "Ready").get("status") == "False"
+
+
+def _lost_node_message(pod: JsonObject) -> str:
+    message = f'pod "{pod["metadata"]["name"]}" is on node "{pod["spec"].get("nodeName")}", which is not ready'
+    if is_terminating(pod):
+        message += "; once the node is powered off, delete it or taint it with node.kubernetes.io/out-of-service"
+    return message
 
 
 def _unfinished_containers(pod: JsonObject) -> list[JsonObject]:

@@ -138,6 +138,23 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 1
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: keystone
+                  app.kubernetes.io/instance: keystone
+              matchLabelKeys:
+              - pod-template-hash
       volumes:
       - name: config
         configMap:
@@ -286,19 +303,14 @@ spec:
       terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
       - maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels:
-            app.kubernetes.io/name: keystone
-            app.kubernetes.io/instance: keystone
-      - maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels:
             app.kubernetes.io/name: keystone
             app.kubernetes.io/instance: keystone
+        matchLabelKeys:
+        - pod-template-hash
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -393,7 +405,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
-    moorage.internal/template-hash: ddaf27840a905b7b
+    moorage.internal/template-hash: 0136c4a02a0ec54c
 spec:
   backoffLimit: 4
   template:
@@ -420,6 +432,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -498,7 +517,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
-    moorage.internal/template-hash: f97197d38498fc42
+    moorage.internal/template-hash: 43e24535ff176f31
 spec:
   backoffLimit: 4
   template:
@@ -525,6 +544,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -644,6 +670,13 @@ spec:
                     app.kubernetes.io/name: keystone
                     app.kubernetes.io/instance: keystone
                 topologyKey: kubernetes.io/hostname
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+              - labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: keystone
+                    app.kubernetes.io/instance: keystone
+                topologyKey: moorage.internal/no-node
           volumes:
           - name: config
             configMap:

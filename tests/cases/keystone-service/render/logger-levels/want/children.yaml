@@ -138,6 +138,23 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 1
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: keystone
+                  app.kubernetes.io/instance: keystone
+              matchLabelKeys:
+              - pod-template-hash
       volumes:
       - name: config
         configMap:
@@ -279,19 +296,14 @@ spec:
       terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
       - maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels:
-            app.kubernetes.io/name: keystone
-            app.kubernetes.io/instance: keystone
-      - maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels:
             app.kubernetes.io/name: keystone
             app.kubernetes.io/instance: keystone
+        matchLabelKeys:
+        - pod-template-hash
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -362,7 +374,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
-    moorage.internal/template-hash: 52db4a56498dca34
+    moorage.internal/template-hash: 83cb6f38ad075d22
 spec:
   backoffLimit: 4
   template:
@@ -389,6 +401,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -467,7 +486,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
-    moorage.internal/template-hash: 5e74ac9168d965af
+    moorage.internal/template-hash: 1e5c8f89694b3aef
 spec:
   backoffLimit: 4
   template:
@@ -494,6 +513,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -613,6 +639,13 @@ spec:
                     app.kubernetes.io/name: keystone
                     app.kubernetes.io/instance: keystone
                 topologyKey: kubernetes.io/hostname
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+              - labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: keystone
+                    app.kubernetes.io/instance: keystone
+                topologyKey: moorage.internal/no-node
           volumes:
           - name: config
             configMap:

@@ -138,6 +138,23 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 1
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: keystone
+                  app.kubernetes.io/instance: keystone
+              matchLabelKeys:
+              - pod-template-hash
       volumes:
       - name: config
         configMap:
@@ -391,19 +408,14 @@ spec:
       terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
       - maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels:
-            app.kubernetes.io/name: keystone
-            app.kubernetes.io/instance: keystone
-      - maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels:
             app.kubernetes.io/name: keystone
             app.kubernetes.io/instance: keystone
+        matchLabelKeys:
+        - pod-template-hash
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -504,7 +516,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
-    moorage.internal/template-hash: 571455caf29f1c3c
+    moorage.internal/template-hash: f582fb3343a7aa57
 spec:
   backoffLimit: 4
   template:
@@ -531,6 +543,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -609,7 +628,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
-    moorage.internal/template-hash: 4086af0edb51cb5c
+    moorage.internal/template-hash: 2b54e9e2f4014939
 spec:
   backoffLimit: 4
   template:
@@ -636,6 +655,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -755,6 +781,13 @@ spec:
                     app.kubernetes.io/name: keystone
                     app.kubernetes.io/instance: keystone
                 topologyKey: kubernetes.io/hostname
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+              - labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: keystone
+                    app.kubernetes.io/instance: keystone
+                topologyKey: moorage.internal/no-node
           volumes:
           - name: config
             configMap:

@@ -281,19 +281,26 @@ spec:
       terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
       - maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels:
-            app.kubernetes.io/name: keystone
-            app.kubernetes.io/instance: keystone
-      - maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels:
             app.kubernetes.io/name: keystone
             app.kubernetes.io/instance: keystone
+        matchLabelKeys:
+        - pod-template-hash
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 1
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: keystone
+                  app.kubernetes.io/instance: keystone
+              matchLabelKeys:
+              - pod-template-hash
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -142,6 +142,23 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 1
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: keystone
+                  app.kubernetes.io/instance: keystone
+              matchLabelKeys:
+              - pod-template-hash
       volumes:
       - name: config
         configMap:
@@ -399,19 +416,14 @@ spec:
       terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
       - maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector:
-          matchLabels:
-            app.kubernetes.io/name: keystone
-            app.kubernetes.io/instance: keystone
-      - maxSkew: 1
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels:
             app.kubernetes.io/name: keystone
             app.kubernetes.io/instance: keystone
+        matchLabelKeys:
+        - pod-template-hash
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -513,7 +525,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
-    moorage.internal/template-hash: ec3fff216919eaae
+    moorage.internal/template-hash: 16f6a7ab311c4ad9
 spec:
   backoffLimit: 4
   template:
@@ -540,6 +552,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -618,7 +637,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d04569193c2b9df2
-    moorage.internal/template-hash: 790eb7569f366218
+    moorage.internal/template-hash: a98200caadce15ef
 spec:
   backoffLimit: 4
   template:
@@ -645,6 +664,13 @@ spec:
                 app.kubernetes.io/name: keystone
                 app.kubernetes.io/instance: keystone
             topologyKey: kubernetes.io/hostname
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: keystone
+                app.kubernetes.io/instance: keystone
+            topologyKey: moorage.internal/no-node
       volumes:
       - name: config
         configMap:
@@ -764,6 +790,13 @@ spec:
                     app.kubernetes.io/name: keystone
                     app.kubernetes.io/instance: keystone
                 topologyKey: kubernetes.io/hostname
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+              - labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: keystone
+                    app.kubernetes.io/instance: keystone
+                topologyKey: moorage.internal/no-node
           volumes:
           - name: config
             configMap:
