@@ -29,11 +29,13 @@ def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: i
 
     It pauses a grant only if something is missing.
     """
-    if isinstance(result, Access) or (sweeping and not (grant.loss or result.missing)):
+    if isinstance(result, Access):
         return Verdict()
 
+    if sweeping and not _concerns_sweep(grant, result):
+        return Verdict()
     if result.pause_as is None:
-        return Verdict() if sweeping else Verdict(disable_as=result.disable_as)
+        return Verdict(disable_as=result.disable_as)  # this refusal has no grace period
 
     loss = Loss(
         reason=result.pause_as,
@@ -42,16 +44,33 @@ def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: i
         since=now,
         lapsed=result == LAPSED,
     )
-    if grant.loss and grant.loss.cause == loss.cause:  # another cause starts a grace period of its own
-        loss = grant.loss.model_copy(update={"lapsed": loss.lapsed})
-    if not (sweeping or loss.confirmed_at):
-        loss = loss.model_copy(update={"confirmed_at": now})
+    loss = _continued(grant.loss, loss)
+    if not sweeping:
+        loss = loss.model_copy(update={"confirmed_at": loss.confirmed_at or now})
 
     if not loss.disables:
-        return Verdict(loss)
+        return Verdict(loss)  # paused for as long as the loss lasts
 
     end = _grace_end(grant, loss, grace_period)
-    return Verdict(loss, end) if now < end else Verdict(disable_as=result.disable_as)
+    if now < end:
+        return Verdict(loss, end)
+    return Verdict(disable_as=result.disable_as)
+
+
+def _concerns_sweep(grant: Grant, refusal: Refusal) -> bool:
+    if refusal.pause_as is None:
+        return False  # a sweep never disables a grant without a grace period
+    if grant.loss:
+        return True  # a running grace period may have ended
+    return bool(refusal.missing)
+
+
+def _continued(stored: Loss | None, observed: Loss) -> Loss:
+    if stored is None:
+        return observed
+    if stored.cause != observed.cause:
+        return observed  # another cause starts a grace period of its own
+    return stored.model_copy(update={"lapsed": observed.lapsed})
 
 
 def _grace_end(grant: Grant, loss: Loss, grace_period: int) -> datetime:

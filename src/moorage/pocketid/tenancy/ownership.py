@@ -19,27 +19,40 @@ def owns_object(
 ) -> bool:
     """Whether a non-terminating resource's status `field` records `id` (any, if None) on the server of `instance`."""
     recorded = (obj.get("status") or {}).get(field)
-    there = home_instance(obj, instances)
-    if not recorded or id not in (None, recorded) or is_terminating(obj) or there is None:
+    if not recorded:
         return False
-    return is_credible_record(instance, there, obj["status"].get("instance") or {}) and same_server(
-        instance, there, recorded
-    )
+    if id not in (None, recorded):
+        return False  # it owns another object
+    if is_terminating(obj):
+        return False  # a successor may take the object over
+
+    home = home_instance(obj, instances)
+    if home is None:
+        return False  # an ID means nothing without its server
+    if not is_credible_record(instance, home, obj["status"].get("instance") or {}):
+        return False  # an untrusted server can return any ID
+    return same_server(instance, home, recorded)
 
 
-def is_credible_record(instance: JsonObject, there: JsonObject, recorded: JsonObject) -> bool:
-    """Whether `instance` can rely on a binding recorded for the instance `there`."""
-    return _is_trusted(instance, there) or (
-        accepts_claims_from(instance, there) and is_reached_at(instance, recorded.get("url") or "")
-    )
+def is_credible_record(instance: JsonObject, home: JsonObject, recorded: JsonObject) -> bool:
+    """Whether `instance` can rely on a binding recorded for the instance `home`."""
+    if _is_trusted(instance, home):
+        return True
+    if not accepts_claims_from(instance, home):
+        return False
+    return is_reached_at(instance, recorded.get("url") or "")  # `home` may have had another address at the time
 
 
-def accepts_claims_from(instance: JsonObject, there: JsonObject) -> bool:
-    return _is_trusted(instance, there) or (is_ready(there) and same_address(instance, there))
+def accepts_claims_from(instance: JsonObject, other: JsonObject) -> bool:
+    if _is_trusted(instance, other):
+        return True
+    if not is_ready(other):
+        return False  # it has not shown an administrator's key
+    return same_address(instance, other)
 
 
-def _is_trusted(instance: JsonObject, there: JsonObject) -> bool:
-    return key_of(there) == key_of(instance) or trusts(instance, key_of(there).namespace)
+def _is_trusted(instance: JsonObject, other: JsonObject) -> bool:
+    return key_of(other) == key_of(instance) or trusts(instance, key_of(other).namespace)
 
 
 def age(obj: JsonObject) -> tuple[str, str]:

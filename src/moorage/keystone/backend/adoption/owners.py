@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from moorage.keystone.backend import markers
@@ -29,23 +30,39 @@ def marked_object(state: BackendState) -> Domain | IdentityProvider | None:
 
 def owner_conflict(state: BackendState) -> str:
     """Describe another backend's marker on an object that this one would change, or return ""."""
-    if not state.is_external or not isinstance(state.lookup, Lookup):
-        return ""
+    if not state.is_external:
+        return ""  # only one installation manages a deployed Keystone
 
-    domain = (state.found or state.lookup.named) if state.stores_config or not state.adopts else None
-    candidates: dict[str, Domain | IdentityProvider | None] = {f"domain {state.domain_name!r}": domain}
-    if (provider := declared_provider(state)) and provider.domain_id == state.domain_id:
-        candidates[f"identity provider {provider.id}"] = provider
-
-    for label, obj in candidates.items():
+    for label, obj in _objects_to_change(state):
         owner = markers.owner_of(obj)
-        if owner and owner.uid != state.served.metadata.uid and not reclaims(state.served, owner.uid):
-            return (
-                f"{label} belongs to backend {owner.namespace}/{owner.name} with another UID,"
-                " probably of another Moorage installation, and is left alone."
-                f" If that backend is lost or no longer needed, annotate this one with {RECLAIM}={owner.uid}"
-            )
+        if owner is None:
+            continue  # the rules for adoption apply instead
+        if markers.is_marked_by(obj, state.served):
+            continue
+        if reclaims(state.served, owner.uid):
+            continue  # the user declared that owner lost
+
+        return (
+            f"{label} belongs to backend {owner.namespace}/{owner.name} with another UID,"
+            " probably of another Moorage installation, and is left alone."
+            f" If that backend is lost or no longer needed, annotate this one with {RECLAIM}={owner.uid}"
+        )
     return ""
+
+
+def _objects_to_change(state: BackendState) -> Iterator[tuple[str, Domain | IdentityProvider | None]]:
+    if not isinstance(state.lookup, Lookup):
+        return
+
+    writes_to_domain = state.stores_config or not state.adopts
+    if writes_to_domain:
+        yield f"domain {state.domain_name!r}", state.found or state.lookup.named
+
+    provider = declared_provider(state)
+    if provider is None:
+        return
+    if provider.domain_id == state.domain_id:  # Keystone cannot move a provider from another domain
+        yield f"identity provider {provider.id}", provider
 
 
 def is_reclaimed(state: BackendState, obj: Domain | IdentityProvider | None) -> bool:
@@ -57,13 +74,21 @@ def is_reclaimed(state: BackendState, obj: Domain | IdentityProvider | None) -> 
 def owns_config(state: BackendState) -> bool:
     """The status is the only proof for an immutable domain, and for one that release 0.3.0 configured."""
     domain = state.found
-    if domain is None or markers.owner_of(domain):
-        return markers.is_marked_by(domain, state.served)
-    if domain.id == domain_id_of(state.served.metadata.uid) or (state.external and state.external.written):
-        return True
+    if domain is None:
+        return False
+    if markers.owner_of(domain):
+        return markers.is_marked_by(domain, state.served)  # a marker overrides every other proof
+    if domain.id == domain_id_of(state.served.metadata.uid):
+        return True  # this backend created the domain
+    if state.external and state.external.written:
+        return True  # the status does not show this reconcile's write yet
 
     record = recorded(state)
-    return record.domain_id == domain.id and bool(record.revision or not state.served.status.adoption)
+    if record.domain_id != domain.id:
+        return False  # the record describes another domain
+    if state.served.status.adoption:
+        return bool(record.revision)  # an announced write does not complete an adoption
+    return True
 
 
 def was_adopted(state: BackendState) -> bool:
@@ -76,14 +101,20 @@ def was_adopted(state: BackendState) -> bool:
         return origin == markers.ADOPTED
 
     has_written = origin == markers.KEPT or bool(recorded(state).revision)
-    return has_written and state.adopts and may_adopt(state.served)
+    if not has_written:
+        return False  # the annotation alone adopts nothing
+    return state.adopts and may_adopt(state.served)
 
 
 def domain_marking(state: BackendState) -> TagDomain | None:
-    """Keystone refuses to tag an immutable domain."""
     domain = state.found
-    if domain is None or domain.immutable or markers.is_marked_by(domain, state.served):
+    if domain is None:
+        return None
+    if domain.immutable:
+        return None  # Keystone refuses to tag it
+    if markers.is_marked_by(domain, state.served):
         return None
 
-    origin = markers.ADOPTED if state.stores_config and state.served.status.adoption else markers.CREATED
+    has_adopted_config = state.stores_config and state.served.status.adoption
+    origin = markers.ADOPTED if has_adopted_config else markers.CREATED
     return TagDomain(domain.id, markers.marked_tags(domain, state.served, origin))
