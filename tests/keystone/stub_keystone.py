@@ -94,10 +94,12 @@ class StubKeystone:
 
     # --- for tests
 
-    def add(self, name: str, *, id: str = "", enabled: bool = True, description: str = "") -> dict[str, Any]:
+    def add(
+        self, name: str, *, id: str = "", enabled: bool = True, description: str = "", **more: Any
+    ) -> dict[str, Any]:
         """Create a domain that the operator does not own."""
         id = id or uuid.uuid4().hex
-        self.domains[id] = {"id": id, "name": name, "enabled": enabled, "description": description}
+        self.domains[id] = {"id": id, "name": name, "enabled": enabled, "description": description, **more}
         return self.domains[id]
 
     def fail(self, pattern: str, status: int, message: str = "no", *, times: int = 1, body: str = "") -> None:

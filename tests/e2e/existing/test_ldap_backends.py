@@ -120,6 +120,23 @@ async def test_api_backend_life_cycle(env, cloud, directory):
     assert (await env.get(), domains(cloud)) == (None, before)
 
 
+async def test_recreated_backend_keeps_user_ids(env, cloud, directory):
+    use_database(cloud, True)
+    await add_keystone(env, domainConfig="API")
+
+    ids = []
+    for policy in ("Retain", "Delete"):
+        await env.add_ldap("again", domain={"deletionPolicy": policy}, ldap={"url": directory.url})
+        await env.converge()
+        ids.append(cloud.login("u1", "u1-password", "again").body["token"]["user"]["id"])
+
+        await env.delete("again")
+        await env.converge()
+        assert not can_log_in(cloud, "again")
+
+    assert ids[0] == ids[1]
+
+
 async def test_roles_are_revoked_without_the_group_or_the_directory(tmp_path, cloud):
     """It has its own directory, because it stops it."""
     use_database(cloud, True)

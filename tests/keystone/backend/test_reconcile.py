@@ -8,6 +8,7 @@ import copy
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 from tests.crashpoints import Fence, every_crash_point, reconcile_until_stable
@@ -42,7 +43,13 @@ async def test_a_backend_becomes_ready_step_by_step(env: Harness) -> None:
     assert stored["metadata"]["finalizers"] == [FINALIZER]
     assert stored["status"]["domainID"] == domain_id_of(created["metadata"]["uid"])
     domain = env.stub.domains[stored["status"]["domainID"]]
-    assert domain == {"id": domain["id"], "name": "corp", "enabled": True, "description": "Corporate directory"}
+    assert domain == {
+        "tags": [ANY],
+        "id": domain["id"],
+        "name": "corp",
+        "enabled": True,
+        "description": "Corporate directory",
+    }
     await env.project(KEY.name)
     await env.rolled_out(done=False)
     await settle(env)

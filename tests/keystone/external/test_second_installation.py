@@ -98,3 +98,32 @@ async def test_reclaimed_file_is_published(env, second):
 
     assert await second.reason("Ready") == "AllReady"
     assert await second.files() == await env.files() != {}
+
+
+@both_kinds
+@pytest.mark.slow
+async def test_only_the_same_installation_inherits_a_retained_domain(env, second, kind):
+    await create(env, kind)
+    domain = env.cloud.domain_id("corp")
+    await remove(env, domain={"deletionPolicy": "Retain"})
+
+    await create(second, kind)
+    assert await second.reason("DomainReady") == "DomainAlreadyExists"
+
+    await create(env, kind)
+    assert await env.reason("Ready") == "AllReady"
+    assert env.cloud.domain_id("corp") == domain
+
+
+@pytest.mark.slow
+async def test_another_directory_does_not_inherit_a_retained_domain(env):
+    await env.add_keystone(domainConfig="API")
+    await create(env, "LDAP")
+    await remove(env, domain={"deletionPolicy": "Retain"})
+    env.cloud.requests.clear()
+
+    await create(env, "LDAP", ldap={"users": {"treeDN": "ou=guests,dc=corp,dc=example,dc=org"}})
+    assert await env.reason("DomainReady") == "ChangeHeldBack"
+    await remove(env)
+
+    assert env.cloud.writes() == []

@@ -8,6 +8,7 @@ from moorage.openstack.identity.client import Conflict, Domain, Identity, Identi
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
+from .adoption.succession import initial_tags, with_claimed_domain
 from .caches import caches_of
 from .external import apply as apply_external
 from .external.state import ConfigPlan
@@ -65,14 +66,16 @@ async def _perform(ctx: ReconcileContext, state: BackendState, identity: Identit
 
 
 async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -> BackendState:
-    """On a conflict, look the domain up: an interrupted reconcile may have created it."""
+    """On a conflict, look the domain up: a predecessor or an interrupted reconcile may have created it."""
     try:
-        result = await identity.create_domain(plan.name, id=plan.id, description=plan.description)
+        result = await identity.create_domain(
+            plan.name, id=plan.id, description=plan.description, tags=initial_tags(state)
+        )
     except Conflict as conflict:
         own, named = await identity.domain(plan.id), await identity.domain_named(plan.name)
         if own is None and named is None:
             return replace(state, failure=Failure(plan, str(conflict)))
-        return replace(state, lookup=Lookup(own, named))
+        return replace(state, lookup=with_claimed_domain(state, Lookup(own, named)))
     return replace(
         state,
         lookup=Lookup(result, result),

@@ -17,6 +17,7 @@ from moorage.runtime.spec import Finalized
 from .adoption.decide import first_file_keeps_user_ids, managed_domain_is_marked
 from .adoption.owners import owner_conflict
 from .adoption.release import domain_is_unmarked
+from .adoption.succession import Claim, claim_to, held_succession, lineage_is_current
 from .decide_config import config_rules
 from .decide_deletion import deletion_rules
 from .external.decide import ANNOUNCEMENT, domain_has_no_local_users
@@ -24,6 +25,7 @@ from .federation.decide import OBJECT_RULES, unprotected_providers_are_disabled
 from .federation.decide_mappings import MAPPING_RULES
 from .federation.ownership import owned_providers
 from .federation.state import DisableProvider
+from .holds.causes import outcome_of
 from .reference import MISSING_KIND
 from .roles.decide_directory import DIRECTORY_ROLE_RULES
 from .rule import OBJECT_POLL, POLL, Rule, RuleResult, evaluate
@@ -40,9 +42,22 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return (domain_is_unmarked(state) or result) if isinstance(result, Finalized) else result
     if conflict := owner_conflict(state):
         return Waiting("OwnedByAnotherBackend", conflict, after=OBJECT_POLL)
+
     if state.desired_objects is None:
-        return _domain(state) or _directory(state)
-    return evaluate(DISABLE_RULES, state) or _domain(state) or _federated(state)
+        result = _domain(state) or _directory(state)
+    else:
+        result = evaluate(DISABLE_RULES, state) or _domain(state) or _federated(state)
+
+    # The tag comes last, so that a failure to write it delays nothing else.
+    return (lineage_is_current(state) or result) if _is_idle(state, result) else result
+
+
+def _is_idle(state: BackendState, result: RuleResult) -> bool:
+    if state.failure is not None:
+        return False
+    if isinstance(result, Waiting) and result.after == 0.0:
+        return False  # the status must record an intent first
+    return isinstance(result, Outcome) and evaluate(DOMAIN_RULES, state) is None
 
 
 def _domain(state: BackendState) -> RuleResult:
@@ -173,8 +188,11 @@ def domain_is_owned(state: BackendState) -> RuleResult:
         return None
     foreign = state.lookup.named
     if foreign is not None and (state.found is None or foreign.id != state.found.id):
+        if state.found is None and claim_to(state, foreign) is Claim.HELD:
+            return outcome_of(held_succession(state, foreign), after=OBJECT_POLL)
+
         fix = "rename it" if state.found else "delete this backend, and create it again with mode Adopt"
-        if state.is_external and state.found is None:
+        if state.found is None:
             fix += f". If an earlier backend created the domain, annotate this one with {RECLAIM}={foreign.id}"
         message = f"domain {state.domain_name!r} (id {foreign.id}) was not created by this backend; {fix}"
         return Waiting("DomainAlreadyExists", message, after=OBJECT_POLL)

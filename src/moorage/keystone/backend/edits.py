@@ -30,7 +30,7 @@ _NEW_GROUP_IDS: Final = "groups get new IDs and lose their role assignments"
 def id_sources(spec: Spec) -> tuple[str, ...]:
     """Describe the optional sources of IDs: a directory's group attribute, or each mapping rule's user, in order."""
     if spec.ldap is not None:
-        return (_attribute(spec.ldap.groups),) if spec.ldap.groups else ()
+        return (id_attribute(spec.ldap.groups),) if spec.ldap.groups else ()
     found = (id_source(rule, lambda key: resolve_alias(key, spec.saml)) for rule in keystone_rules(spec.mappings))
     return tuple(filter(None, found))
 
@@ -80,14 +80,14 @@ def identity_edits(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend, s
 
 def ldap_edits(old: Ldap, new: Ldap, sources: Sequence[str] = ()) -> list[Edit]:
     effect = f"{_NEW_USER_IDS}, and those who have logged in before are locked out until their old records are removed"
-    edits = [Edit("spec.ldap.users.idAttribute", _attribute(old.users), _attribute(new.users), effect)]
-    before = _attribute(old.groups) if old.groups else next(iter(sources), None)
+    edits = [Edit("spec.ldap.users.idAttribute", id_attribute(old.users), id_attribute(new.users), effect)]
+    before = id_attribute(old.groups) if old.groups else next(iter(sources), None)
     if before and new.groups:
-        edits.append(Edit("spec.ldap.groups.idAttribute", before, _attribute(new.groups), _NEW_GROUP_IDS))
+        edits.append(Edit("spec.ldap.groups.idAttribute", before, id_attribute(new.groups), _NEW_GROUP_IDS))
     return [edit for edit in edits if edit.before != edit.after]
 
 
-def _attribute(block: LdapUsers | LdapGroups) -> str:
+def id_attribute(block: LdapUsers | LdapGroups) -> str:
     """LDAP ignores the letter case of attribute names."""
     return (block.id_attribute or _DEFAULT_ID_ATTRIBUTE).lower()
 

@@ -21,6 +21,7 @@ KEPT: Final = "kept"
 
 _TAG_LIMIT: Final = 255
 _TAG: Final = re.compile(r"moorage:(?P<origin>created|adopted):(?P<uid>[\w-]+):(?P<namespace>[\w-]*):(?P<name>[\w.-]*)")
+_LINEAGE: Final = re.compile(r"moorage:lineage:(?P<backend>\w+):(?P<source>\w+)")
 _DESCRIPTION: Final = re.compile(
     r"(?P<separator> \| )?KeystoneIdentityBackend (?P<namespace>[\w-]*)/(?P<name>[\w.-]+)"
     r" \(uid (?P<uid>[\w-]+)\), (?P<origin>created|adopted|kept) by Moorage"
@@ -33,6 +34,22 @@ class Owner(NamedTuple):
     namespace: str
     name: str
     uid: str
+
+
+class Lineage(NamedTuple):
+    """Digests of a backend's name and of its source of users. Unlike a marker, this tag outlives the backend."""
+
+    backend: str
+    source: str
+
+    @property
+    def tag(self) -> str:
+        return f"moorage:lineage:{self.backend}:{self.source}"
+
+
+def lineage_of(domain: Domain) -> Lineage | None:
+    found = next(filter(None, map(_LINEAGE.fullmatch, domain.tags)), None)
+    return Lineage(found["backend"], found["source"]) if found else None
 
 
 def owner_of(obj: Domain | IdentityProvider | None) -> Owner | None:
@@ -68,7 +85,7 @@ def marked_tags(domain: Domain, backend: KeystoneIdentityBackend, origin: str) -
 
 
 def unmarked_tags(domain: Domain) -> tuple[str, ...]:
-    return tuple(tag for tag in domain.tags if not _TAG.fullmatch(tag))
+    return tuple(tag for tag in domain.tags if not (_TAG.fullmatch(tag) or _LINEAGE.fullmatch(tag)))
 
 
 def marked_description(text: str | None, backend: KeystoneIdentityBackend, origin: str) -> str:

@@ -25,8 +25,8 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import text_at
 from moorage.runtime.rules import Unknown
 
-from . import markers, metrics
-from .adoption.owners import is_reclaimed
+from . import metrics
+from .adoption.succession import with_claimed_domain, with_lineage
 from .caches import caches_of
 from .decide_config import is_projected
 from .external import observe as external
@@ -46,7 +46,7 @@ from .render import VARIANTS, project
 from .render_inputs import Data, RenderInputs
 from .roles.observe_directory import with_directory_roles
 from .roles.record import recorded_groups
-from .state import DEFAULT_DOMAIN_ID, BackendState, KeystoneFacts, Lookup, own_ids
+from .state import BackendState, KeystoneFacts, Lookup, own_ids
 
 USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
 """The conditions that show whether a Keystone can be queried."""
@@ -84,6 +84,7 @@ async def observe(ctx: ReconcileContext, key: Key, *, monitors: bool = True) -> 
         deletion_age=_deletion_age(backend, ctx.now()),
     )
     state = with_fallback(ctx, state, inputs)
+    state = with_lineage(state, cloud)
     metrics.document(key, state.details.document, ctx.now())
 
     if cloud is None:
@@ -312,8 +313,8 @@ async def _domains(state: BackendState, identity: Identity) -> Lookup:
         if state.desired_objects is None:
             return Lookup(None, None)
         named = await identity.domain_named(state.domain_name)
-        return Lookup(named if named is not None and named.id in ids else None, named)
-    return await _managed_domains(state, identity)
+        return with_claimed_domain(state, Lookup(named if named is not None and named.id in ids else None, named))
+    return with_claimed_domain(state, await _managed_domains(state, identity))
 
 
 async def _external_domains(state: BackendState, identity: Identity) -> Lookup:
@@ -329,8 +330,8 @@ async def _external_domains(state: BackendState, identity: Identity) -> Lookup:
         return lookup
 
     named = await identity.domain_named(state.domain_name) if state.terminating else lookup.named
-    is_ours = markers.is_marked_by(named, state.served) or is_reclaimed(state, named)
-    return Lookup(named, named) if named and is_ours and named.id != DEFAULT_DOMAIN_ID else lookup
+    claimed = with_claimed_domain(state, Lookup(None, named))
+    return claimed if claimed.own else lookup
 
 
 async def _managed_domains(state: BackendState, identity: Identity) -> Lookup:

@@ -20,6 +20,7 @@ from .federation.desired import DesiredObjects, desired_objects_of
 from .federation.state import FederationObjects, ObjectPlan
 from .ldap.result import Impact as Impact
 from .ldap.result import ProbeResult as ProbeResult
+from .markers import Lineage
 from .render import VARIANTS, Projection
 from .render_inputs import Document
 from .roles.desired import Assignment, assignments_of
@@ -187,6 +188,7 @@ class BackendState:
         other_kind_exists: the referenced Keystone is missing, and an ExternalKeystone has its name.
         web_server_fault: why an ExternalKeystone cannot serve a federated backend's logins.
         awaits_file_release: the ExternalKeystone has yet to record that this released backend's files stay.
+        lineage: the tag by which a successor recognizes the domain; None in mode Adopt.
     """
 
     declared: KeystoneIdentityBackend
@@ -218,6 +220,7 @@ class BackendState:
     other_kind_exists: bool = False
     web_server_fault: str = ""
     awaits_file_release: bool = False
+    lineage: Lineage | None = None
 
     @property
     def stores_config(self) -> bool:
@@ -246,6 +249,11 @@ class BackendState:
     @property
     def adopts(self) -> bool:
         return self.served.spec.domain.mode == "Adopt"
+
+    @property
+    def inherits_domain(self) -> bool:
+        """Whether this backend manages a domain that an earlier one created."""
+        return not self.adopts and self.domain_id != domain_id_of(self.served.metadata.uid)
 
     @property
     def deletes_domain(self) -> bool:

@@ -26,7 +26,7 @@ ADOPT: Final = "moorage.internal/adopt-federation-objects"
 ADOPT_CONFIG: Final = "moorage.internal/adopt-domain-config"
 """Set this annotation to "true" to take over the LDAP configuration in an ExternalKeystone's database."""
 RECLAIM: Final = "moorage.internal/reclaim-from"
-"""Set this annotation to the UID of a lost backend to take over its objects in an ExternalKeystone."""
+"""Set this annotation to the UID of a lost backend to take over its objects in Keystone."""
 ROLLOVER: Final = "moorage.internal/saml-sp-rollover"
 """Annotation of a SAML backend. `stage` publishes the next key pair, `switch` activates it, and removal discards it."""
 FORCE_ROLLOUT: Final = edits.FORCE_ROLLOUT

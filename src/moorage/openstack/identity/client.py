@@ -66,11 +66,13 @@ class Identity(Caller):
         found = [_domain({"domain": item}) for item in await self.pages("/domains", "domains", {"name": name})]
         return next((item for item in found if item.name == name), found[0] if found else None)
 
-    async def create_domain(self, name: str, *, id: str, description: str | None) -> Domain:
+    async def create_domain(self, name: str, *, id: str, description: str | None, tags: Sequence[str] = ()) -> Domain:
         """Create an enabled domain with an ID of 32 hex digits. Raises Conflict if the name or ID is taken."""
         desired: JsonObject = {"name": name, "enabled": True, "explicit_domain_id": id}
         if description is not None:
             desired["description"] = description
+        if tags:
+            desired["tags"] = list(tags)
         return _domain(await self.call("POST", "/domains", body={"domain": desired}))
 
     async def create_disabled_domain(self, name: str, description: str) -> Domain:

@@ -16,7 +16,7 @@ def reclaims(backend: KeystoneIdentityBackend, uid: str) -> bool:
     Dashes are ignored, because a created domain's ID is its backend's UID without them.
     """
     named = (backend.metadata.annotations or {}).get(RECLAIM, "")
-    active = backend.spec.keystone_ref.is_external and not backend.metadata.deletion_timestamp
+    active = not backend.metadata.deletion_timestamp
     return active and uid.replace("-", "") in named.replace("-", "").split(",")
 
 

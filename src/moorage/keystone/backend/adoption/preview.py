@@ -8,7 +8,7 @@ from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.federation.desired import applied_of
-from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
+from moorage.keystone.types.backend import CHANGE_HELD_BACK, KIND, KeystoneIdentityBackend
 
 from .policy import on_delete
 
@@ -34,7 +34,8 @@ def deletion_effects(obj: JsonObject) -> Iterator[str]:
 
     domain = backend.spec.domain
     is_shared = any(item.other_protocols for item in applied_of(backend).identity_providers)
-    is_foreign = domain.mode == "Adopt" or ("DomainAlreadyExists" in reasons and not backend.status.domain_id)
+    is_refused = not reasons.isdisjoint({"DomainAlreadyExists", CHANGE_HELD_BACK})
+    is_foreign = domain.mode == "Adopt" or (is_refused and not backend.status.domain_id)
     deletes = domain.deletion_policy == "Delete" and on_delete(backend) == "Delete" and not (is_shared or is_foreign)
     yield f'{"deletes" if deletes else "keeps"} domain "{domain.name}", with its projects and role assignments'
 

@@ -30,7 +30,7 @@ from moorage.openstack.identity.federation import MappingRules, Protocol
 from moorage.runtime.spec import Event, Finalized
 
 from .owners import declared_provider, owner_conflict, owns_config
-from .policy import on_delete
+from .policy import is_released, on_delete
 
 _FORCE: Final = f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
 
@@ -54,7 +54,11 @@ def domain_is_unmarked(state: BackendState) -> RuleResult:
         or not markers.is_marked_by(domain, state.served)
     ):
         return None
-    return release_step_worked(state) or TagDomain(domain.id, markers.unmarked_tags(domain))
+
+    tags = markers.unmarked_tags(domain)
+    if state.lineage and not is_released(state.served):  # a released domain belongs to the cloud's owner
+        tags = (*tags, state.lineage.tag)
+    return release_step_worked(state) or TagDomain(domain.id, tags)
 
 
 def release_step_worked(state: BackendState) -> RuleResult:

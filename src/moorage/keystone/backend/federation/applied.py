@@ -14,7 +14,7 @@ from moorage.keystone.backend.roles.record import covers_grants, groups_after
 from moorage.keystone.types.backend import Applied, AppliedProvider
 
 from .desired import DesiredObjects, applied_of, recorded_provider
-from .ownership import other_protocols
+from .ownership import is_inherited, other_protocols
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.state import BackendState
@@ -60,7 +60,9 @@ def _record_was_lost(state: BackendState, objects: FederationObjects) -> bool:
     """A provider is recorded before it is created. With the marker and no record, it is restored or reclaimed."""
     if applied_of(state.served).identity_providers or state.served.status.adoption:
         return False
-    return any(is_marked_by(provider, state.served) for provider in objects.providers.values())
+    if state.inherits_domain:
+        return True  # the predecessor's groups kept their roles
+    return any(is_marked_by(item, state.served) or is_inherited(state, item) for item in objects.providers.values())
 
 
 def _exists(item: AppliedProvider, objects: FederationObjects) -> bool:

@@ -11,7 +11,7 @@ from typing import Final
 from moorage.keystone.backend.adoption.changes import held_adoption, mapping_changes
 from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.effects import are_equivalent
-from moorage.keystone.backend.markers import owner_of
+from moorage.keystone.backend.markers import KEPT, origin_of, owner_of
 from moorage.keystone.backend.state import BackendState
 from moorage.keystone.mapping.rules import SCHEMA_1, revokes_roles
 from moorage.keystone.types.backend import ADOPT
@@ -32,12 +32,36 @@ def desired_and_observed(state: BackendState) -> tuple[DesiredObjects, Federatio
 
 
 def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
-    """Whether the provider has the backend's marker, or is in its domain and recorded or adopted."""
+    """Whether the provider has the backend's marker, or is in its domain and recorded, inherited or adopted."""
     if f"uid {state.served.metadata.uid}" in provider.description:
         return True
     if provider.domain_id != state.domain_id or (state.is_external and owner_of(provider)):
         return False
-    return recorded_provider(state.served, provider.id) is not None or _adopts(state)
+    if recorded_provider(state.served, provider.id) is not None:
+        return True
+    return is_inherited(state, provider) or _adopts(state)
+
+
+def is_inherited(state: BackendState, provider: IdentityProvider) -> bool:
+    """Whether a predecessor left the provider, as it does when it is deleted together with its Keystone."""
+    if state.is_external:
+        return False  # the marker may be that of a running installation
+    if provider.domain_id != state.domain_id:
+        return False
+
+    owner = owner_of(provider)
+    if owner is None or state.desired_objects is None:
+        return False
+    if (owner.namespace, owner.name) != (state.served.metadata.namespace, state.name):
+        return False
+    if origin_of(provider) != KEPT:
+        return False  # another installation manages it through an ExternalKeystone
+    if state.inherits_domain:
+        return True  # the claim to the domain covered the source of users
+
+    if state.desired_objects.remote_id not in provider.remote_ids:
+        return False  # another issuer's users would get the accounts of their namesakes
+    return not any(mapping_changes(state))
 
 
 def _adopts(state: BackendState) -> bool:

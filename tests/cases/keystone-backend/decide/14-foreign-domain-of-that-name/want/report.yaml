@@ -2,7 +2,8 @@ conditions:
 - type: DomainReady
   status: 'False'
   reason: DomainAlreadyExists
-  message: domain 'corp' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt
+  message: domain 'corp' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt. If an earlier backend created
+    the domain, annotate this one with moorage.internal/reclaim-from=4ae7b0
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForProjection
@@ -11,7 +12,8 @@ conditions:
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with
-    mode Adopt'
+    mode Adopt. If an earlier backend created the domain, annotate this one with moorage.internal/reclaim-from=4ae7b0'
 status: {}
 events:
-- 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt'
+- 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt. If
+  an earlier backend created the domain, annotate this one with moorage.internal/reclaim-from=4ae7b0'
