@@ -15,6 +15,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import without_credentials
 from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests import Note
+from moorage.runtime.overrides import override_warnings
 from moorage.schema import Admission, FieldError, Review
 from moorage.schema.structural import blocks_rules
 
@@ -142,7 +143,8 @@ def lint(
 
     for obj in old:
         if admission := by_type.get(_type_of(obj)):
-            cluster.store(admission, _complete(admission, _with_defaults(obj), None))
+            stored, _ = _complete(admission, _with_defaults(obj), None)
+            cluster.store(admission, stored)
 
     findings: list[Finding] = []
     others: list[JsonObject] = []
@@ -208,7 +210,7 @@ def _admit(
         report("error", path, "UnknownField", f'unknown field "{path}"' + (hint and f"; {hint}"))
 
     stored = cluster.stored.get((kind.kind, key))
-    whole = _complete(admission, desired, stored)
+    whole, warnings = _complete(admission, desired, stored)
     # The API server ignores the status of a manifest, and an update keeps the stored one.
     whole.pop("status", None)
     if stored is not None:
@@ -218,7 +220,7 @@ def _admit(
 
     structure = kind.structural.validate(whole, stored)
     errors += structure.errors
-    warnings = list(structure.warnings)
+    warnings += structure.warnings
     if not blocks_rules(structure):
         rules = kind.structural.validate_rules(whole, stored)
         errors += rules.errors
@@ -240,14 +242,15 @@ def _admit(
     return None if errors or unknown else whole
 
 
-def _complete(admission: Admission, obj: JsonObject, old: JsonObject | None) -> JsonObject:
-    """Apply CRD defaults, webhook defaults and CRD defaults again, in the API server's order."""
-    whole = copied(obj)
-    admission.kind.structural.prune(whole)
+def _complete(admission: Admission, obj: JsonObject, old: JsonObject | None) -> tuple[JsonObject, list[str]]:
+    """Apply CRD defaults, webhook defaults and CRD defaults again, in the API server's order. Also return warnings."""
+    written = copied(obj)
+    admission.kind.structural.prune(written)
+    admission.kind.structural.default(written)
+
+    whole = admission.complete(written, old)
     admission.kind.structural.default(whole)
-    whole = admission.complete(whole, old)
-    admission.kind.structural.default(whole)
-    return whole
+    return whole, override_warnings(admission.kind, written, whole)
 
 
 def _with_defaults(obj: JsonObject) -> JsonObject:

@@ -354,7 +354,9 @@ def test_zero_values_and_cron_descriptors_are_accepted_as_the_other_operator_doe
         cache={"backend": "", "clusterRef": {"name": "cache"}, "servers": []},
         fernet={"maxActiveKeys": 0, "rotationSchedule": "@weekly"},
     )
-    assert found == []
+    replaced = ("cache.backend", "cache.servers", "deployment.replicas", "fernet.maxActiveKeys")
+    assert sorted(found) == [("warning", f"spec.{path}") for path in replaced]
+    assert admitted["spec"]["deployment"]["priorityClassName"] == ""
     assert (admitted["spec"]["deployment"]["replicas"], admitted["spec"]["fernet"]["maxActiveKeys"]) == (3, 3)
 
 

@@ -15,7 +15,7 @@ from moorage.kube.errors import Forbidden
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.oidcclient.credentials.render import ROTATED_AT, SCHEDULED_AT
 from moorage.pocketid.types.instance import KIND as INSTANCE
-from moorage.pocketid.types.oidcclient import KIND, REGENERATE
+from moorage.pocketid.types.oidcclient import KIND, REGENERATE, ROTATE
 from moorage.runtime.context import ReconcileContext
 
 from .harness import DECLARED, INSTANCE_KEY, KEY, NAMESPACE, SECRET, Harness, create_ready_client, rejected
@@ -136,6 +136,48 @@ async def test_regenerate_annotation_rotates_once_and_is_removed(env: Harness) -
     assert "lastRotatedClientSecret" not in instance["status"]
     await env.settle()
     assert await env.verified_secret() == new
+
+
+async def sync_request(env: Harness, value: str | None) -> str:
+    """Apply the annotation as a GitOps tool does, and return the secret that logs in afterwards."""
+    await env.client.patch(KIND.resource, KEY, {"metadata": {"annotations": {ROTATE: value}}})
+    await env.settle()
+
+    stored = await env.client.get(KIND.resource, KEY)
+    assert (stored["metadata"].get("annotations") or {}).get(ROTATE) == value
+    return await env.verified_secret()
+
+
+async def test_committed_request_rotates_once_per_value(env: Harness) -> None:
+    old = await create_ready_client(env)
+    new = await sync_request(env, "1")
+    assert await rejected(env, old)
+
+    for value in ("1", None, "", "1"):
+        assert await sync_request(env, value) == new
+    assert await sync_request(env, "2") != new
+    assert [event.reason for event in env.events].count("SecretRotated") == 2
+
+
+async def test_committed_request_stays_fulfilled_after_rotation_and_rename(env: Harness) -> None:
+    await create_ready_client(env)
+    await sync_request(env, "1")
+    await sync_request(env, None)
+    await env.annotate(regenerate_client_secret="true")
+    current = await sync_request(env, None)
+    assert await sync_request(env, "1") == current
+
+    await env.edit(secret={"name": "renamed"})
+    await env.settle()
+    assert not await rejected(env, current)
+
+
+async def test_first_secret_fulfils_a_committed_request(env: Harness) -> None:
+    await env.create()
+    first = await sync_request(env, "1")
+
+    assert await sync_request(env, "1") == first
+    assert "SecretRotated" not in [event.reason for event in env.events]
 
 
 @pytest.mark.case("PIDS16", "PIDX11")

@@ -28,11 +28,12 @@ from .upgrade.admission import check_image_change
 _MAX_DASHBOARD: Final = 512
 _ZERO_MEANS_DEFAULT: Final = (
     "bootstrap.adminUser", "bootstrap.region", "cache.backend", "cache.servers", "credentialKeys.maxActiveKeys",
-    "database.tls.mode", "deployment.priorityClassName", "deployment.replicas", "fernet.maxActiveKeys",
-    "uwsgi.processes", "uwsgi.threads",
+    "database.tls.mode", "deployment.replicas", "fernet.maxActiveKeys", "uwsgi.processes", "uwsgi.threads",
 )  # fmt: skip
-"""The C5C3 operator treats 0, "" and [] in these fields as unset, and Go clients and Helm templates emit them."""
-"""Default token lifetime, in seconds."""
+"""The C5C3 operator treats 0, "" and [] in these fields as unset, and Go clients and Helm templates emit them.
+
+The schema refuses these values, so they cannot be stored. The webhook and lint warn about each one.
+"""
 
 
 def default(obj: JsonObject) -> JsonObject:

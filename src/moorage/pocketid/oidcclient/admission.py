@@ -13,7 +13,7 @@ from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.pocketid.tenancy.selection import same_instance
 from moorage.pocketid.types.client_secret import SecretKeys
-from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient, Spec
+from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, ROTATE, SECRET_SUFFIX, PocketIDOIDCClient, Spec
 from moorage.pocketid.types.references import ALLOW_WEAKER, MANAGED_BY, OPERATOR
 from moorage.pocketid.validation import (
     Check,
@@ -309,6 +309,26 @@ def _names(value: Any) -> set[str]:
     return set().union(*map(_names, value)) if isinstance(value, list) else set()
 
 
+def requests(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
+    """Warn about requests that a GitOps tool would repeat, and about one that cannot be fulfilled."""
+    annotations = client.metadata.annotations or {}
+    alternatives = {REGENERATE: f"set {ROTATE} to a new value there", REFRESH: "run `moorage reconcile`"}
+    for name, alternative in alternatives.items():
+        if annotations.get(name) == "true":
+            yield (
+                f"metadata.annotations[{name}]: the operator removes it, so in a manifest it acts again at every sync;"
+                f" {alternative} instead"
+            )
+
+    if not annotations.get(ROTATE):
+        return
+    from .credentials.regeneration import ignored_request  # defers loading the REST models
+    from .credentials.state import mode_of
+
+    if why := ignored_request(mode_of(client)):
+        yield f"metadata.annotations[{ROTATE}]: has no effect while {why}"
+
+
 def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
     """Reject a second resource for the same client ID or credentials Secret."""
     for other in review.siblings:
@@ -355,6 +375,7 @@ CHECKS: Final[tuple[Check[PocketIDOIDCClient], ...]] = (
     rotation,
     identities,
     boolean_annotations(REGENERATE, REFRESH, ALLOW_WEAKER),
+    requests,
     selector,
     siblings,
 )

@@ -32,6 +32,8 @@ GROUP_FINALIZER: Final = f"{GROUP}/user-group-oidc-client-finalizer"
 """Held while a PocketIDUserGroup lists the client."""
 REGENERATE: Final = f"{GROUP}/regenerate-client-secret"
 """Annotation; "true" asks for one new secret."""
+ROTATE: Final = "moorage.internal/rotate-client-secret"
+"""Annotation; each change of its value asks for one new secret. The operator never edits it, so it can be in Git."""
 REFRESH: Final = f"{GROUP}/refresh-client-metadata"
 """Annotation; "true" asks Pocket-ID to fetch the metadata document again."""
 SECRET_SUFFIX: Final = "-oidc-credentials"  # noqa: S105 - part of a name

@@ -19,6 +19,7 @@ from moorage.core import json as wire
 from moorage.core.addresses import Network, is_allowed
 from moorage.core.meta import JsonObject, ResourceType
 from moorage.runtime.diff import json_patch
+from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError
 from moorage.schema.review import Admission, BlockedHostWarning, Review, Verdict
 
@@ -136,8 +137,12 @@ def mutate(request: JsonObject, admission: Admission) -> JsonObject:
     operations = list(json_patch(before, after))
     if not operations:
         return {"allowed": True}
+
     patch = base64.b64encode(wire.dumps(operations)).decode()
-    return {"allowed": True, "patchType": "JSONPatch", "patch": patch}
+    response: JsonObject = {"allowed": True, "patchType": "JSONPatch", "patch": patch}
+    if warnings := override_warnings(admission.kind, before, after):
+        response["warnings"] = warnings
+    return response
 
 
 def validate(

@@ -28,6 +28,7 @@ from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
+from . import regeneration
 from .fingerprint import SecretFingerprint
 from .recheck import confirm_stored, recheck_rotation
 from .render import stored
@@ -152,9 +153,9 @@ async def _write_credentials(ctx: ReconcileContext, state: ClientState, manifest
         return state
 
     found = stored(state.client, result)
-    state = replace(
-        state, secrets=replace(before, stored=found.value, stored_value_edited=False), history=found.history
-    )
+    requested = before.regeneration_requested and regeneration.is_open(state.annotations, found.history)
+    secrets = replace(before, stored=found.value, stored_value_edited=False, regeneration_requested=requested)
+    state = replace(state, secrets=secrets, history=found.history)
     return _record_rotation(state, before, created)
 
 

@@ -20,7 +20,7 @@ from moorage.pocketid.oidcclient.plans import (
 from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure
 from moorage.pocketid.oidcclient.state import ClientState, Fault
 from moorage.pocketid.rest.models import Client
-from moorage.pocketid.types.oidcclient import REGENERATE
+from moorage.pocketid.types.oidcclient import REGENERATE, ROTATE
 
 from . import regeneration, render
 from .fingerprint import SecretFingerprint
@@ -89,7 +89,7 @@ def next_secret_step(state: ClientState) -> Decision:
         case Generate() | Push() | Discard() | Delete() as found:
             return ChangeSecrets(found, Part.DECLARED if isinstance(found, Push) else Part.SECRET)
         case Store(value, reason):
-            history = state.history.after(reason, state.now)
+            history = state.history.after(reason, state.now, state.annotations.get(ROTATE))
             return _plan_write(state, client, replace(secrets, stored=value, stored_value_edited=False), history)
         case Blocked(message):
             return Waiting(Part.SECRET.reason, message, after=state.settings.resync)

@@ -1,7 +1,9 @@
 """Track a regeneration request so that it is fulfilled once, even across crashes (ADR 0023).
 
-The annotation changes from `true` to `true, replacing <secret ID>`, and is removed once a different secret is stored.
+`REGENERATE` changes from `true` to `true, replacing <secret ID>`, and is removed once a different secret is stored.
 Setting it to `true` again is a new request.
+
+`ROTATE` is never edited. Its value is recorded in the credentials Secret, in the same write as the new secret.
 """
 
 from __future__ import annotations
@@ -9,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from moorage.pocketid.types.oidcclient import REGENERATE
+from moorage.pocketid.types.oidcclient import REGENERATE, ROTATE
 from moorage.pocketid.types.references import REPLACING
 
 from .render import History
@@ -37,7 +39,11 @@ def accepted(history: History) -> str:
 
 
 def is_open(annotations: Mapping[str, str], history: History) -> bool:
-    """Whether the request still needs a new secret."""
+    """Whether a request still needs a new secret."""
+    request = annotations.get(ROTATE)
+    if request and request != history.rotated_for:
+        return True
+
     return is_present(annotations) and (
         not history.fingerprint or annotations[REGENERATE] in ("true", accepted(history))
     )

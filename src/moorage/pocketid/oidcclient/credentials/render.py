@@ -34,7 +34,9 @@ LABELS: Final = f"{GROUP}/additional-labels"
 """Lists the declared labels, so that they can be removed later."""
 MARK: Final = f"{GROUP}/client-secret-mark"
 """Holds the `SecretFingerprint` of the stored value."""
-_RESERVED_ANNOTATIONS: Final = frozenset({ROTATED_AT, SCHEDULED_AT, VALUE_KEY, LABELS, MARK})
+ROTATED_FOR: Final = "moorage.internal/rotated-for"
+"""The last fulfilled value of the client's `ROTATE` annotation."""
+_RESERVED_ANNOTATIONS: Final = frozenset({ROTATED_AT, SCHEDULED_AT, VALUE_KEY, LABELS, MARK, ROTATED_FOR})
 _LONGEST_KEY: Final = 253
 _ENDPOINTS: Final = {
     "issuer_url": "",
@@ -54,14 +56,15 @@ class History:
     rotated_at: str | None = None
     scheduled_at: str | None = None
     fingerprint: SecretFingerprint = field(default_factory=SecretFingerprint)
+    rotated_for: str | None = None
 
-    def after(self, trigger: Trigger, now: datetime) -> History:
-        """Record a rotation. Pushing a declared value is not one."""
+    def after(self, trigger: Trigger, now: datetime, request: str | None = None) -> History:
+        """Record a rotation, which fulfils `request` whatever its trigger. Pushing a declared value is not one."""
         if trigger is Trigger.DECLARED:
             return self
-        return History(
-            format_timestamp(now), format_timestamp(now) if trigger is Trigger.SCHEDULED else self.scheduled_at
-        )
+
+        scheduled_at = format_timestamp(now) if trigger is Trigger.SCHEDULED else self.scheduled_at
+        return History(format_timestamp(now), scheduled_at, rotated_for=request or self.rotated_for)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +139,8 @@ def _value_key(secret: JsonObject, client: PocketIDOIDCClient) -> str:
 
 def _history(secret: JsonObject) -> History:
     found = _annotations(secret)
-    return History(found.get(ROTATED_AT), found.get(SCHEDULED_AT), SecretFingerprint.parse(found.get(MARK, "")))
+    fingerprint = SecretFingerprint.parse(found.get(MARK, ""))
+    return History(found.get(ROTATED_AT), found.get(SCHEDULED_AT), fingerprint, found.get(ROTATED_FOR))
 
 
 def _annotations(secret: JsonObject) -> Mapping[str, str]:
@@ -223,6 +227,7 @@ def _desired_annotations(client: PocketIDOIDCClient, inputs: RenderInputs) -> di
     own = {
         ROTATED_AT: inputs.history.rotated_at,
         SCHEDULED_AT: inputs.history.scheduled_at,
+        ROTATED_FOR: inputs.history.rotated_for,
         VALUE_KEY: desired.key_names.client_secret if inputs.value else None,
         LABELS: ",".join(sorted(desired.additional_labels or {})),
         MARK: str(inputs.fingerprint),
