@@ -1,8 +1,10 @@
 """A manifest is stored as written, or admission and lint warn."""
 
+import json
+
 import pytest
 
-from moorage.app.lint import lint_manifests
+from moorage.app.lint import lint_files, lint_manifests
 from moorage.app.systems import admissions_of
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, ROTATE
 from moorage.runtime.manifests import Manifest
@@ -51,3 +53,14 @@ def test_lint_warns_about_a_request_that_does_not_act_once(name, spec, expected)
     for text, finding in zip(expected, findings, strict=True):
         assert finding.severity == "warning"
         assert text in finding.message
+
+
+@pytest.mark.parametrize("prune", [False, True])
+def test_lint_reports_a_removed_object(tmp_path, prune):
+    for name in ("kept", "removed"):
+        (tmp_path / f"{name}.yaml").write_text(json.dumps(client(name)))
+
+    result = lint_files([str(tmp_path / "kept.yaml")], [str(tmp_path)], prune=prune)
+
+    assert [item.file for item in (*result.findings, *result.notes)] == [str(tmp_path / "removed.yaml")]
+    assert result.valid(strict=True) is not prune

@@ -17,14 +17,28 @@ from moorage.runtime.offline import Finding, LintResult, kinds_in, lint, path_of
 from moorage.schema import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
+_REMOVED = "is only in the old manifests, so a sync that prunes would delete it"
 _PLAIN_METADATA = frozenset({"name", "namespace"})
 
 
-def lint_files(paths: Sequence[str], old: Sequence[str]) -> LintResult:
+def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False) -> LintResult:
+    """`prune` declares that `paths` is complete, so that objects found only in `old` would be deleted."""
     notes: list[Note] = []
     given = manifests.read(paths, notes)
-    stored = [item.object for item in manifests.read(old, notes)]
-    return lint_manifests(given, stored)._replace(notes=tuple(notes))
+    stored = manifests.read(old, notes)
+    result = lint_manifests(given, [item.object for item in stored])
+
+    findings = list(result.findings)
+    kept = {(item.kind, item.key) for item in given}
+    for item in stored:
+        if (item.kind, item.key) in kept:
+            continue
+        if prune:
+            findings.append(_finding(item, "warning", "", "Removed", _REMOVED))
+        else:
+            notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
+
+    return result._replace(findings=tuple(findings), notes=tuple(notes))
 
 
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:

@@ -20,10 +20,11 @@ from moorage.core.printable import printable
 @optional_paths_argument
 @filename_option
 @click.option("--old", multiple=True, help="Stored objects. A manifest with the same name is checked as an update.")
+@click.option("--prune", is_flag=True, help="Warn about objects that are only in --old, which a sync would delete.")
 @click.option("--strict", is_flag=True, help="Treat warnings as errors.")
 @output_option
 def command(
-    paths: tuple[str, ...], filenames: tuple[str, ...], old: tuple[str, ...], strict: bool, output: Output
+    paths: tuple[str, ...], filenames: tuple[str, ...], old: tuple[str, ...], prune: bool, strict: bool, output: Output
 ) -> None:
     """Validate manifests without a server.
 
@@ -36,8 +37,11 @@ def command(
     from moorage.app.lint import lint_files
     from moorage.runtime.offline import unreadable
 
+    if prune and not old:
+        raise click.UsageError("--prune needs the previous manifests; add --old")
+
     try:
-        result = lint_files(all_paths(filenames, paths), old)
+        result = lint_files(all_paths(filenames, paths), old, prune=prune)
     except InputError as error:
         if output is Output.json:
             click.echo(json.dumps(unreadable(str(error)), ensure_ascii=False))

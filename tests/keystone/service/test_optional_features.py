@@ -269,6 +269,13 @@ async def test_a_synced_password_is_rotated_through_its_store(client):
             "property": "password",
         }
         assert len(secret_data(await child(env, SECRET, push["selector"]["secret"]["name"]))["password"]) == 40
+
+        first = await child(env, kinds.PUSH_SECRET, "keystone-admin-password-backup")
+        env.later = timedelta(days=64)
+        await env.drive()
+        second = await child(env, kinds.PUSH_SECRET, "keystone-admin-password-backup")
+        assert first["metadata"]["annotations"] != second["metadata"]["annotations"], "only a change pushes at once"
+
         await edit(env, passwordRotation={"enabled": False})
         assert (await client.list(kinds.PUSH_SECRET, "synced")).items == ()
         assert "keystone-admin-password-next" not in (await env.state())["Secret"]

@@ -7,11 +7,13 @@ import base64
 
 import pytest
 from tests.argocd import UNGUARD, is_prunable
+from tests.keystone.service import optional_apis as apis
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Stalled, Waiting
 from moorage.kube.client import PatchType
 from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, PODS, PVCS, SECRETS, SERVICES
+from moorage.pocketid.instance.workload.kinds import HTTP_ROUTES
 from moorage.pocketid.types.instance import KEY_HASH, KIND, SETTINGS_HASH
 
 from .harness import KEY, NAME, Harness
@@ -285,6 +287,23 @@ async def test_missing_gateway_api_blocks_only_the_route(env: Harness) -> None:
     await env.edit(route=None)
     await env.drive()
     assert (await env.ready_status())[0] == "True/Ready"
+
+
+@pytest.mark.slow
+async def test_refused_route_is_reported(env: Harness) -> None:
+    await apis.install(env.client, [HTTP_ROUTES])
+    await env.create(route={"enabled": True, "name": "id", "parentRefs": [{"name": "gateway"}]})
+    await env.drive()
+
+    for accepted in (False, True):
+        condition = {"type": "Accepted", "status": str(accepted), "message": "the Gateway's verdict"}
+        status = {"parents": [{"parentRef": {"name": "gateway"}, "conditions": [condition]}]}
+        await env.client.patch(HTTP_ROUTES, Key(env.namespace, "id"), {"status": status}, subresource="status")
+        await env.drive()
+
+        ready, message = await env.ready_status()
+        assert ready == "True/Ready"
+        assert ("is not accepted: the Gateway's verdict" in message) is not accepted
 
 
 async def test_image_defaults_to_the_operators_environment(env: Harness, monkeypatch: pytest.MonkeyPatch) -> None:

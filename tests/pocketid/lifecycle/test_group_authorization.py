@@ -135,9 +135,11 @@ async def test_restoring_the_id_in_the_status_restores_ownership(env: Harness) -
     )
     await env.set_status(KIND, NAME, groupID=group.id)
     await env.edit(KIND, NAME, friendlyName="Still ours")
-    await env.settle(NAME)
+    events = []
+    await env.settle(NAME, events)
     assert ready_status(await env.stored(KIND, NAME)) == "True/Reconciled"
     assert group.friendly == "Still ours"
+    assert f"set the friendly name to 'Still ours' (id {group.id})" in [event.message for event in events]
 
 
 async def test_lost_create_response_is_recovered_by_the_ownership_marker(env: Harness) -> None:

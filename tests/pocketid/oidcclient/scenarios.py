@@ -12,7 +12,7 @@ from typing import Any
 from tests.fakes.pocketid import Fake
 from tests.fakes.pocketid.model import Client
 
-from moorage.pocketid.types.oidcclient import KIND
+from moorage.pocketid.types.oidcclient import KIND, ROTATE
 
 from .features import AUDIENCE, access, icon
 from .harness import KEY, SECRET, SETTINGS, Harness, harness
@@ -83,6 +83,11 @@ async def regeneration_requested(env: Harness) -> None:
     """A new secret is requested, with an overlap."""
     await create_rotating_client(env, clientSecretOverlap="1h")
     await env.annotate(regenerate_client_secret="true")
+
+
+async def rotation_committed(env: Harness) -> None:
+    await create_rotating_client(env)
+    await env.client.patch(KIND.resource, KEY, {"metadata": {"annotations": {ROTATE: "1"}}})
 
 
 async def declared(env: Harness) -> None:

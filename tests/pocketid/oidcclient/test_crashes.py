@@ -39,6 +39,7 @@ STEPS: tuple[Step, ...] = (
     scenarios.adopted_by_name,
     scenarios.rotated,
     scenarios.regeneration_requested,
+    scenarios.rotation_committed,
     scenarios.declared,
     scenarios.renamed_while_due,
     scenarios.deleted_in_pocketid,

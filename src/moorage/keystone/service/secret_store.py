@@ -22,6 +22,8 @@ from moorage.openstack.types import SecretStoreRef
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
+from .keys.backup import KEYS_VERSION
+from .keys.repository import version_of
 from .plan import Plan, RotatePassword
 from .state import KeystoneState
 
@@ -37,14 +39,16 @@ def password_push_feature(keystone: Keystone, admin: JsonObject | None, staged: 
     path = "spec.passwordRotation"
     if not _enabled(keystone) or not _is_synced(admin):
         return Feature(_CONDITION, path, unwanted=((PUSH_SECRET, f"{name}-admin-password-backup"),))
-    if not ((staged or {}).get("data") or {}).get("password"):
+    if staged is None or not (staged.get("data") or {}).get("password"):
         return Feature(_CONDITION, path)
+
     remote = {"remoteKey": f"bootstrap/{keystone.key}/admin", "property": "password"}
     store = keystone.spec.secret_store_ref or _DEFAULT_STORE
     match = {"secretKey": "password", "remoteRef": remote}
-    return Feature(
-        _CONDITION, path, (push_secret(keystone.instance, "admin-password-backup", store, name + NEXT_PASSWORD, match),)
-    )
+    need = push_secret(keystone.instance, "admin-password-backup", store, name + NEXT_PASSWORD, match)
+    assert need.manifest is not None
+    need.manifest["metadata"]["annotations"] = {KEYS_VERSION: version_of(staged)}
+    return Feature(_CONDITION, path, (need,))
 
 
 def password_rotation(state: KeystoneState) -> Satisfied | Plan | Stalled:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from moorage.core.conditions import find, from_wire
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Gateway
 from moorage.openstack.validation import check_gateway_path
 from moorage.runtime.pipeline import Satisfied
+from moorage.runtime.routes import route_problem
 
 from .feature import Feature, Need
 from .kinds import HTTP_ROUTE
@@ -35,14 +35,4 @@ def route_feature(instance: ServiceInstance, gateway: Gateway | None) -> Feature
 
 
 def _not_accepted(route: JsonObject) -> str:
-    """Only the current Gateway's verdict counts. An earlier one may stay in the status."""
-    gateway_name = route["spec"]["parentRefs"][0]["name"]
-    for parent in (route.get("status") or {}).get("parents") or ():
-        conditions = from_wire(parent.get("conditions"))
-        if parent["parentRef"]["name"] != gateway_name or find(conditions, "Accepted") is None:
-            continue
-        refused = [item for item in conditions if item.type in ("Accepted", "ResolvedRefs") and not item.is_true]
-        return f"is not accepted: {refused[0].message or refused[0].reason}" if refused else ""
-    return (
-        f'has not been accepted yet; check that Gateway "{gateway_name}" exists and allows routes from this namespace'
-    )
+    return route_problem(route, route["spec"]["parentRefs"][0]["name"])

@@ -13,11 +13,13 @@ from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import KEY_SUFFIX
 from moorage.pocketid.types.references import READY
+from moorage.runtime.routes import route_problem
 from moorage.runtime.spec import Event, Report
 
 from .health import checks_of
 from .state import InstanceState, ProbeFailure, WorkloadState
 from .workload.children import ENCRYPTION_KEY, name_of
+from .workload.render import route_name
 from .workload.takeover import held_identifiers, inherited_settings
 from .workload.upgrades import default_is_held_back
 
@@ -35,7 +37,7 @@ _QUIET: Final = frozenset({"Progressing"})
 """Transient reasons that emit no event."""
 EVENTS: Final = (
     "ServerAttached", "ServerDeployed", "ServerUpgraded", "EncryptionKeyHeld", "APIKeyReplaced", "TooManySteps",
-    "ObjectsLeft", "IssuerMismatch",
+    "ObjectsLeft", "IssuerMismatch", "HTTPRouteNotAccepted",
     *(reason for reason in REASONS[READY] if reason not in (*_QUIET, "Ready", "Deleting")),
 )  # fmt: skip
 """Event reasons, for the generated reference."""
@@ -107,12 +109,26 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
         if default_is_held_back(state, deployed):
             message += f"; to upgrade, back up the data and set spec.image to {deployed.image}"
         events = (*deployed.events, *_upgraded(state, state.probe), Event("Normal", "ServerDeployed", message))
+
+        # The instance stays Ready, or its dependents would stop applying changes, including removals of access.
+        route = deployed.child("HTTPRoute", route_name(state.instance) or "")
+        if route is not None and (warning := _route_warning(route)):
+            message += f"; {warning}"
+            if route.get("status"):  # a new route has no verdict yet
+                events = (*events, Event("Warning", "HTTPRouteNotAccepted", warning))
         return Report((conditions.true(READY, "Ready", message),), status, events)
 
     emitted = (*deployed.events, *_upgraded(state, state.probe if isinstance(state.probe, Version) else None))
     if outcome.reason not in _QUIET:
         emitted = (*emitted, Event("Warning", outcome.reason, outcome.message))
     return Report((conditions.false(READY, outcome.reason, outcome.message),), status, emitted)
+
+
+def _route_warning(route: JsonObject) -> str:
+    for parent in route["spec"].get("parentRefs") or ():
+        if problem := route_problem(route, parent.get("name", "")):
+            return f'HTTPRoute "{route["metadata"]["name"]}" {problem}'
+    return ""
 
 
 def _size_warning(state: InstanceState) -> str:

@@ -28,7 +28,9 @@ async def _apply_plan(ctx: ReconcileContext, state: GroupState, plan: Plan) -> G
             return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, client, plan))
         case Rename(id, name, friendly_name):
             result = await client.update_user_group(id, name, friendly_name)
-            return record_update(EXTERNAL_KIND, state, groups, result, f"renamed group to {name!r}")
+            keeps_name = state.found is not None and state.found.name == name
+            message = f"set the friendly name to {friendly_name!r}" if keeps_name else f"renamed group to {name!r}"
+            return record_update(EXTERNAL_KIND, state, groups, result, message)
         case SetClaims(id, claims):
             response = await client.update_user_group_custom_claims(id, claims)
             assert state.found is not None

@@ -1,0 +1,19 @@
+"""Read a Gateway's verdict from the status of an HTTPRoute."""
+
+from __future__ import annotations
+
+from moorage.core.conditions import find, from_wire
+from moorage.core.meta import JsonObject
+
+
+def route_problem(route: JsonObject, gateway_name: str) -> str:
+    """Explain why the Gateway does not serve the route, or return "". Former Gateways may stay in the status."""
+    for parent in (route.get("status") or {}).get("parents") or ():
+        conditions = from_wire(parent.get("conditions"))
+        if parent["parentRef"]["name"] != gateway_name or find(conditions, "Accepted") is None:
+            continue
+        refused = [item for item in conditions if item.type in ("Accepted", "ResolvedRefs") and not item.is_true]
+        return f"is not accepted: {refused[0].message or refused[0].reason}" if refused else ""
+    return (
+        f'has not been accepted yet; check that Gateway "{gateway_name}" exists and allows routes from this namespace'
+    )
