@@ -85,6 +85,34 @@ class GoModule:
                 partial.unlink(missing_ok=True)
 
 
+@dataclass(frozen=True)
+class GoManifests:
+    """The manifests in one folder of a Go module, as one file. Nothing is compiled."""
+
+    name: str
+    version: str
+    module: str
+    folder: str
+    tool = GoModule.tool
+    hint = GoModule.hint
+
+    @property
+    def file(self) -> Path:
+        return CACHE / f"{self.name}-{self.version}.yaml"
+
+    def is_installed(self) -> bool:
+        return self.file.exists()
+
+    def install(self) -> None:
+        CACHE.mkdir(parents=True, exist_ok=True)
+        command = ["go", "mod", "download", f"{self.module}@v{self.version}"]
+        subprocess.run(command, cwd=CACHE, check=True)
+
+        modules = subprocess.run(["go", "env", "GOMODCACHE"], check=True, stdout=subprocess.PIPE, text=True).stdout
+        folder = Path(modules.strip(), command[-1], self.folder)
+        self.file.write_text("\n---\n".join(file.read_text() for file in sorted(folder.glob("*.yaml"))))
+
+
 def _kubernetes(version: str) -> CondaPackages:
     """Kubernetes, with the DNS server and the Helm 4 that `make cluster` adds."""
     packages = (f"kubernetes-{part}={version}" for part in ("server", "node", "client"))
@@ -109,7 +137,7 @@ def _own_program(name: str) -> GoModule:
 SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
 PROVIDER = "terraform-provider-openstack"
 CINDER_CSI = {"cinder-csi-plugin": "k8s.io/cloud-provider-openstack/cmd/cinder-csi-plugin"}
-SERVERS: dict[str, CondaPackages | GoModule] = {
+SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "etcd": GoModule("etcd", "3.5.21", {"etcd": "go.etcd.io/etcd/server/v3"}),
     "kubernetes": _kubernetes("1.34.3"),
     "helm": CondaPackages("helm", "3.19.0", ("kubernetes-helm=3.19.0",)),
@@ -124,10 +152,23 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "cinder-csi": GoModule("cinder-csi", "1.36.0", CINDER_CSI, UNOPTIMIZED),
     "gophercloud": _own_program("gophercloud-client"),
     "opentofu": CondaPackages("opentofu", "1.11.5", ("opentofu=1.11.5",)),
+    "gateway-api": GoManifests("gateway-api", "1.6.1", "sigs.k8s.io/gateway-api", "config/crd/standard"),
+    "gitops": CondaPackages("gitops", "3.4.3", ("argocd-cli=3.4.3", "redis-server", "traefik=3.7")),
     # conda-forge has only release 1 of the provider.
     "tofu-provider": GoModule(PROVIDER, "3.4.0", {PROVIDER: f"github.com/{PROVIDER}/{PROVIDER}/v3"}, UNOPTIMIZED),
 }
-ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud", "cinder-csi", "opentofu", "tofu-provider", "python")
+ON_REQUEST = (
+    "reference",
+    "rabbitmq",
+    "hydra",
+    "gophercloud",
+    "cinder-csi",
+    "opentofu",
+    "tofu-provider",
+    "python",
+    "gitops",
+    "gateway-api",
+)
 
 
 def main(names: list[str]) -> int:

@@ -1184,6 +1184,9 @@ spec:
               upgradePhase:
                 type: string
                 description: 'Phase of an upgrade: Expanding, RollingUpdate or Contracting.'
+              backendFault:
+                type: string
+                description: Names a backend with a lasting fault that keeps the Keystone from being Ready.
               skippedBackends:
                 type: array
                 items:

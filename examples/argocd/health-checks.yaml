@@ -44,16 +44,37 @@ data:
       end
     end
 
-    local function findFault()
-      for _, condition in ipairs(conditions) do
-        if condition.status == "False" and condition.observedGeneration == obj.metadata.generation then
-          for _, reason in ipairs(FAULTS) do
-            if condition.reason == reason then
-              return condition
-            end
-          end
+    local function isFault(reason)
+      for _, fault in ipairs(FAULTS) do
+        if reason == fault then
+          return true
         end
       end
+    end
+
+    local function findFault()
+      for _, condition in ipairs(conditions) do
+        local isCurrent = condition.observedGeneration == obj.metadata.generation
+        if condition.status == "False" and isCurrent and isFault(condition.reason) then
+          return condition
+        end
+      end
+    end
+
+    -- A Keystone or Cinder would otherwise stay Progressing for as long as its backend is broken.
+    local function findBackendFault()
+      for _, service in ipairs(status.volumeServices or {}) do
+        if not service.ready and isFault(service.reason) then
+          return "backend " .. service.backend .. " reports " .. service.reason
+        end
+      end
+
+      local backup = status.backupTarget or {}
+      if backup.health ~= nil and backup.health.verdict == "Failing" then
+        return "backend " .. backup.backend .. " reports " .. backup.health.reason
+      end
+
+      return status.backendFault
     end
 
     local ready = find("Ready")
@@ -92,6 +113,11 @@ data:
 
     if ready.status == "True" then
       return { status = "Progressing", message = reconciling.message }
+    end
+
+    local backendFault = findBackendFault()
+    if backendFault ~= nil then
+      return { status = "Degraded", message = backendFault }
     end
     return { status = "Progressing", message = ready.message }
   resource.customizations.health.keystone.openstack.c5c3.io_KeystoneIdentityBackend: *health

@@ -68,6 +68,7 @@ async def test_mounted_configuration_stays_and_the_keystone_is_reconciled(env, t
     assert await children(env) == before
     assert (await env.conditions())["IdentityBackendsReady"] == ("False", "WaitingForBackends")
     assert "acme (spec.groups:" in str((await env.keystone())["status"])
+    assert "acme" in (await env.keystone())["status"]["backendFault"]
 
     await attach(env, "sibling", "LDAP")
     await env.client.patch(KEYSTONE.resource, env.key, {"spec": {"deployment": {"replicas": 4}}})

@@ -30,7 +30,7 @@ echo "== tools"
 tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables netavark runc
 .venv/bin/python tools/conformance.py etcd kubernetes
 [ -n "${LDAP:-}" ] || .venv/bin/python tools/keycloak.py
-[ -n "${LDAP:-}" ] || .venv/bin/python tools/conformance.py gitops
+[ -n "${LDAP:-}" ] || .venv/bin/python tools/conformance.py gitops gateway-api
 
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
   # The tests replace and delete these, so they must never run on a cluster that is in use.

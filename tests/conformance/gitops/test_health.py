@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from tests.docs.commands import blocks
 from tests.pocketid.base_harness import create_namespace, install_crds
 from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import BIN, built, kubernetes
@@ -17,6 +18,7 @@ from moorage.app.status import state_of
 from moorage.app.systems import KINDS, reasons_of
 from moorage.core.meta import Key
 from moorage.core.pause import PAUSE
+from moorage.keystone.service.backend_fault import LASTING_REASONS
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import DEPLOYMENTS
@@ -170,6 +172,36 @@ async def test_no_kind_is_healthy_before_the_operator_says_so(releases, tmp_path
         )
 
 
+@pytest.mark.conformance
+@pytest.mark.parametrize(
+    ("kind", "status", "expected"),
+    [
+        ("Keystone", {}, "Progressing"),
+        ("Keystone", {"backendFault": "backend a reports DomainAlreadyExists"}, "Degraded"),
+        ("Cinder", {"volumeServices": [{"backend": "a", "ready": False, "reason": "ServiceStarting"}]}, "Progressing"),
+        ("Cinder", {"volumeServices": [{"backend": "a", "ready": False, "reason": "CephPoolNotFound"}]}, "Degraded"),
+        ("Cinder", {"backupTarget": {"backend": "a"}}, "Progressing"),
+        ("Cinder", {"backupTarget": {"backend": "a", "health": {"verdict": "Failing", "reason": "Any"}}}, "Degraded"),
+    ],
+)
+def test_a_waiting_parent_is_degraded_only_by_a_lasting_fault(kind, status, expected):
+    ready = {"type": "Ready", "status": "False", "reason": "WaitingForBackends", "message": ""}
+    parent = {
+        "apiVersion": RESOURCES[kind].api_version,
+        "kind": kind,
+        "metadata": {"generation": 1},
+        "status": {"observedGeneration": 1, "conditions": [ready], **status},
+    }
+
+    assert lua.health(yaml.safe_load(lua.PATCH.read_text())["data"], parent)[0] == expected
+
+
+def test_the_guide_shows_the_tested_application():
+    example = lua.PATCH.with_name("application.yaml").read_text()
+
+    assert blocks("docs/guides/gitops.md", "Set up Argo CD", "yaml") == [example]
+
+
 def test_argo_cd_patch_has_one_script_for_every_kind():
     scripts = yaml.safe_load(lua.PATCH.read_text())["data"]
 
@@ -181,5 +213,5 @@ def test_argo_cd_script_lists_only_existing_reasons():
     listed = re.findall(r'"(\w+)"', re.search(r"FAULTS = \{(.*?)\}", lua.PATCH.read_text(), re.DOTALL)[1])
     existing = {reason for kind in RESOURCES for reasons in reasons_of(kind).values() for reason in reasons}
 
-    assert listed
+    assert set(listed) >= set(LASTING_REASONS)
     assert set(listed) - existing <= {"InvalidStoredObject"}  # the reconciler's own reason

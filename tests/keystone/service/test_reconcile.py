@@ -174,6 +174,28 @@ async def test_faulty_backend_is_skipped_with_one_warning(env: KeystoneHarness) 
     assert (await env.conditions())["KeystoneAPIReady"] == ("True", "APIHealthy")
 
 
+async def test_status_names_only_a_lasting_fault_of_an_awaited_backend(env: KeystoneHarness) -> None:
+    await attach(env)
+    key = Key(env.namespace, "acme")
+    [stored, *_] = (await env.client.get(BACKEND.resource, key))["status"]["conditions"]
+
+    async def fault_with(reason: str, ready: str = "False", **fields: object) -> str | None:
+        domain = stored | {"type": "DomainReady", "status": ready, "reason": reason}
+        status = {"observedGeneration": 1, "conditions": [domain], "health": None, "heldChange": None, **fields}
+        await env.client.patch(BACKEND.resource, key, {"status": status}, subresource="status")
+        await env.drive()
+        return (await env.keystone())["status"].get("backendFault")
+
+    failing = {"verdict": "Failing", "reason": "BindRefused", "message": ""}
+    held = {"cause": "BindRefused", "message": "", "revision": "abc"}
+    assert await fault_with("WaitingForKeystoneAPI") is None
+    assert await fault_with("DomainAlreadyExists") == "backend acme reports DomainAlreadyExists"
+    assert await fault_with("DomainAlreadyExists", observedGeneration=0) is None
+    assert await fault_with("WaitingForDirectory", health=failing) == "backend acme reports BindRefused"
+    assert await fault_with("WaitingForDirectory", heldChange=held) == "backend acme reports BindRefused"
+    assert await fault_with("DomainProvisioned", "True", health=failing) is None
+
+
 @pytest.mark.case("B77")
 @pytest.mark.case("P2")
 async def test_passwords_and_keys_appear_only_in_secret_data(env: KeystoneHarness) -> None:

@@ -22,6 +22,7 @@ from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.spec import Event, Report
 
+from .backend_fault import backend_fault
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
 from .held import held_change
@@ -151,6 +152,7 @@ def _status(state: KeystoneState) -> JsonObject:
         "endpoint": state.keystone.public_endpoint if live is not None else stored.endpoint,
         **upgrade_progress.status(state),
         "skippedBackends": _skipped(state) or None,
+        "backendFault": backend_fault(state),
     }
 
 

@@ -229,6 +229,9 @@ class KeystoneStatus(Model):
     installed_release: str | None = field(None, doc="Image tag of the installed release. Older releases are refused.")
     target_release: str | None = field(None, doc="Release that is being rolled out.")
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate or Contracting.")
+    backend_fault: str | None = field(
+        None, doc="Names a backend with a lasting fault that keeps the Keystone from being Ready."
+    )
     skipped_backends: tuple[SkippedBackend, ...] = field(
         (),
         doc="Identity backends that are skipped or held back because of an error, excluding pending ones.",

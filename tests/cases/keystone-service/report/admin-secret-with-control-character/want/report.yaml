@@ -17,5 +17,6 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning AdminSecretInvalid: Secret "keystone-admin", key "password": holds a control character'

@@ -17,4 +17,5 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events: []

@@ -22,6 +22,7 @@ status:
   - name: corp
     observedGeneration: 1
     message: 'key pair Secret brought: tls.crt is not a PEM certificate; put a PEM certificate and its RSA key there'
+  backendFault: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend corp is skipped: key pair Secret brought: tls.crt is not a PEM certificate; put a PEM certificate and
   its RSA key there'

@@ -11,5 +11,6 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning ConfigError: spec.fernet.rotationSchedule: Invalid value: "never": must be a cron expression of five fields: minute hour day month weekday'

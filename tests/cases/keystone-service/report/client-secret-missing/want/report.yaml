@@ -20,5 +20,6 @@ status:
   - name: acme
     observedGeneration: 1
     message: client Secret nowhere does not exist
+  backendFault: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: client Secret nowhere does not exist'

@@ -9,5 +9,6 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning ConfigError: [token] expiration: contains a control character or is not a valid option name'

@@ -19,6 +19,7 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`. It will
   be retried within a minute'

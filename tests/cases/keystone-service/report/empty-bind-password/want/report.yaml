@@ -22,5 +22,6 @@ status:
   - name: acme
     observedGeneration: 1
     message: 'key password of bind Secret bind is empty: anonymous binds are not supported'
+  backendFault: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: key password of bind Secret bind is empty: anonymous binds are not supported'

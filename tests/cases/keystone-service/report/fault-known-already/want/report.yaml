@@ -20,4 +20,5 @@ status:
   - name: bare
     observedGeneration: 1
     message: bind Secret nowhere does not exist
+  backendFault: null
 events: []

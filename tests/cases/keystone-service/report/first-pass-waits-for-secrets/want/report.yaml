@@ -8,4 +8,5 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events: []

@@ -18,5 +18,6 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning FederationProxyImageMissing: identity backend acme is skipped: spec.federation.proxyImage of the Keystone is not set'

@@ -17,5 +17,6 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning ExtraConfigOwnedKeyOverride: extraConfig overrides [token] provider'

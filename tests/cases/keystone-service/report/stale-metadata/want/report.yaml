@@ -19,5 +19,6 @@ status:
   targetRelease: null
   upgradePhase: null
   skippedBackends: null
+  backendFault: null
 events:
 - 'Warning FederationMetadataStale: acme runs on the last good metadata of its provider: https://idp.acme.test is not answered'

@@ -26,6 +26,7 @@ status:
   - name: b5
     observedGeneration: 1
     message: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends take priority
+  backendFault: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend b4 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends
   take priority'

@@ -22,6 +22,7 @@ status:
   - name: other
     observedGeneration: 1
     message: 'the only SAML backend slot is claimed by backend corp too, which comes first: change or delete one of the two'
+  backendFault: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend other is skipped: the only SAML backend slot is claimed by backend corp too, which comes first: change
   or delete one of the two'
