@@ -151,3 +151,10 @@ async def test_refused_tag_delays_no_revocation(env):
     await settle(env)
 
     assert not env.stub.federated.grants
+
+
+@pytest.mark.parametrize(("manifest", "source"), [(LDAP, "12285f652c90b629"), (OIDC, "533ec0d54261c51c")])
+async def test_stored_tag_never_changes(env, manifest, source):
+    domain = await attach(env, manifest)
+
+    assert env.stub.domains[domain]["tags"] == [f"moorage:lineage:9bcc10e6c6e40c23:{source}"]

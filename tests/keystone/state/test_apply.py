@@ -203,3 +203,14 @@ def test_mixed_options_are_refused(words):
     done = CliRunner().invoke(command, ["missing.yaml", *words])
 
     assert (done.exit_code, "--state" in done.output) == (2, True)
+
+
+async def test_pruned_backend_returns_to_its_domain(site):
+    await site.apply(directory(), clouds.oidc())
+    domain = site.cloud.domain_id("acme")
+    site.declare(directory())
+    await site.change("apply", "--yes", "--prune")
+
+    await site.apply(directory(), clouds.oidc())
+
+    assert site.cloud.federated.providers["acme"]["domain_id"] == domain
