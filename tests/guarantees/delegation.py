@@ -48,7 +48,7 @@ class Service(Subject):
         Typo("maxRoles.0", delays={"operator"}),
         Outage("password_changed", delays=True),
     )
-    exempt = {Guarantee.DATA: "this subject asks for its grants to be deleted; Retain never contacts the service"}
+    exempt = {Guarantee.DATA: "this subject asks for its grants to be deleted; Retain never deletes the client"}
     edits = {"spiffeIDs.1": None, "maxRoles.1": None, "crossDomain": False}
     removed = {spiffe_id("former"), "operator", "other domains"}
 

@@ -152,6 +152,23 @@ async def test_a_foreign_client_needs_adoption_and_has_one_owner(cluster):
     assert (await cluster.client("heat")).client_id == before.client_id
 
 
+async def test_only_the_same_manifest_inherits_a_retained_client(cluster, service, alice):
+    await cluster.create(serviceGrants=True)
+    await cluster.reconcile()
+    service.client_ids["nova"] = cluster.status["clientID"]
+    grant = await service.grant(alice, "nova")
+    await cluster.delete()
+
+    for key, workload in [(Key("default", "rival"), "nova"), (KEY, "other")]:
+        await cluster.create(key, serviceGrants=True, spiffeIDs=[spiffe_id(workload)])
+        assert await cluster.reconcile(key) == "ClientNotOwned"
+        await cluster.delete(key)
+
+    await cluster.create(serviceGrants=True)
+    assert await cluster.reconcile() == "Registered"
+    assert (await service.redeem(grant, svid=spiffe_id("nova"))).status == 200
+
+
 async def test_failures_name_their_cause_and_keep_the_client(cluster, service, proxy):
     await cluster.create(deletionPolicy="Delete")
     await cluster.reconcile()

@@ -59,7 +59,7 @@ def test_init_import_apply_logs_and_delete(moorage_up, tmp_path):
         "namespace/openstack kept",
     ]
 
-    # The same files find the database again, and in it the domain, which a new backend has to adopt.
+    # The same files find the database again, and in it the domain, which a new backend can adopt.
     backend.write_text(backend.read_text().replace("Manage", "Adopt"))
     moorage("apply", "-f", "cloud")
     moorage("wait", "KeystoneIdentityBackend", "crew", "-n", "openstack")

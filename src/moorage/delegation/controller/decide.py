@@ -9,7 +9,7 @@ from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.delegation.clients.models import SERVICE_GRANT, TOKEN_EXCHANGE, Client
 from moorage.runtime.spec import Finalized
 
-from .state import Observed, Write, marker
+from .state import Observed, Write, marker, retained_marker
 from .types import ADOPT, Spec, TokenRateLimit
 
 _AUTH_METHODS: Final = {"X509SVID": "tls_client_auth", "JWTSVID": "private_key_jwt"}
@@ -18,15 +18,35 @@ _SWITCHES: Final = ("service_grants", "on_behalf_of", "cross_domain")
 
 def decide(state: Observed) -> Write | Outcome | Finalized:
     spec = state.service.spec
+    if state.deleting and spec.deletion_policy == "Retain":
+        return _retain(state)
     if state.failure:
         return state.failure
     if state.deleting:
-        return Write("Deleted") if state.owned and spec.deletion_policy == "Delete" else Finalized(state.events)
+        return Write("Deleted") if state.owned else Finalized(state.events)
     if state.client and not state.owned and (refusal := _check_adoption(state, state.client)):
         return refusal
     if state.client and state.owned and state.client.enabled and not spec.enabled:
         return Write("Updated", {"enabled": False})  # sent alone, so that no other field can block it
     return _converge(state)
+
+
+def _retain(state: Observed) -> Write | Finalized:
+    """Mark the client for a successor. A failure never blocks the deletion."""
+    if state.failure or state.client is None:
+        return Finalized(state.events)
+    if state.client.description != marker(state.service.metadata.uid):
+        return Finalized(state.events)
+    return Write("Updated", {"description": retained_marker(state.service)})
+
+
+def _is_inherited(state: Observed, client: Client) -> bool:
+    """Other settings need consent: they could give the grants to another workload, or enable a disabled client."""
+    if client.description != retained_marker(state.service):
+        return False
+
+    step = _converge(state)
+    return isinstance(step, Write) and step.fields.keys() == {"description"}
 
 
 def _check_adoption(state: Observed, client: Client) -> Outcome | None:
@@ -37,6 +57,8 @@ def _check_adoption(state: Observed, client: Client) -> Outcome | None:
     if client.token_endpoint_auth_method != _AUTH_METHODS[state.service.spec.auth_method]:
         fix = "recreate this resource with the other method or another name"
         return Stalled("AuthMethodMismatch", f"spec.authMethod: {name} uses {client.token_endpoint_auth_method}; {fix}")
+    if _is_inherited(state, client):
+        return None
     if state.service.metadata.annotations.get(ADOPT) != client.client_id:
         fix = f"to take it over, annotate this resource with {ADOPT}={client.client_id}"
         return Stalled("ClientNotOwned", f"{name} already exists; {fix}")

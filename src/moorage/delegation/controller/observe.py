@@ -31,9 +31,6 @@ async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
 
     state = Observed(KIND.parse(obj))
     spec = state.service.spec
-    if state.deleting and spec.deletion_policy == "Retain":
-        return state
-
     secret = Key(key.namespace, spec.credentials_secret_ref.name)
     tokens = _TOKENS.setdefault(ctx.http, Tokens(ctx.clock))
     try:

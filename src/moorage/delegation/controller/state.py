@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal
 
+from moorage.core.digest import json_digest
 from moorage.core.health import Check
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Stalled
@@ -24,6 +25,11 @@ _MARKER: Final = "Managed by DelegatableService "
 def marker(uid: str) -> str:
     """The description of an owned client. It is part of the create request, so no crash can orphan a client."""
     return _MARKER + uid
+
+
+def retained_marker(service: DelegatableService) -> str:
+    """The description by which a recreated resource recognizes its client. The names themselves may be too long."""
+    return f"Retained by a deleted DelegatableService ({json_digest(str(service.key))})"
 
 
 @dataclass(frozen=True, slots=True)
