@@ -111,8 +111,9 @@ def held_succession(state: BackendState, domain: Domain) -> HeldChange:
     fields = tuple(_user_source(state.served))
     revision = _revision(state, domain)
     message = (
-        f"an earlier backend of this name left domain {state.domain_name!r} with another source of users,"
-        " so users may get new IDs, or the accounts of earlier users."
+        f"domain {state.domain_name!r} belonged to an earlier backend of this name, which identified users differently."
+        " With these settings, users may get new IDs or the accounts of earlier users, and those who have logged in"
+        " before may be locked out until their old records are removed."
         f" Restore the earlier values of {', '.join(fields)},"
         f" or force the change with the annotation {FORCE_ROLLOUT}={revision}"
     )
