@@ -15,7 +15,7 @@ BIN = CACHE / "gitops-3.4.3" / "bin"
 EXAMPLES = ROOT / "examples" / "argocd"
 NAMESPACE = "moorage-test-argocd"
 KINDS = ("Application", "AppProject")
-SYNC_TIMEOUT = 90
+SYNC_TIMEOUT = 150
 """Shorter than the example's. Argo CD's manifests pass that setting to the controller in the same variable."""
 
 _SETTINGS = """

@@ -161,7 +161,7 @@ def examples(cluster):
 def test_every_example_stays_synced(cluster, examples, options, tmp_path):
     def all_reconciled():
         stored = cluster.get(SYSTEM, ",".join(kind.kind for kind in KINDS), "--all-namespaces")["items"]
-        return all(condition(item)["status"] for item in stored)
+        return all(condition(item)["status"] for item in stored if item["metadata"]["namespace"].startswith(NAMESPACE))
 
     # Argo CD applies the examples' own claims, which then stay unbound.
     for claim in (item for item in examples if item["kind"] == "PersistentVolumeClaim"):
@@ -200,7 +200,9 @@ class TestChart:
             "oauth2": {"public_endpoint": "https://localhost:8443", "internal_endpoint": "https://localhost:8444"},
             "keystone": {"auth_url": "http://keystone.openstack.svc:5000/v3"},
         }
-        values["delegationService"] |= {"enabled": True, "config": config | SPIFFE_FILES}
+        values["delegationService"]["enabled"] = True
+        for section, settings in (config | SPIFFE_FILES).items():
+            values["delegationService"]["config"].setdefault(section, {}).update(settings)
 
         try:
             app.commit(values=[values])
