@@ -131,13 +131,18 @@ class TestRecovery:
         assert other_logins.attempts > 5
 
 
-def assert_stays_synced(app, first_sync):
-    """Self-heal would hide a difference, but would also start another sync."""
-    app.refresh()
-    status = app.wait_until_synced()
+def assert_stays_synced(app):
+    """Self-heal would hide a difference, but would also start another sync.
 
-    assert status["operationState"]["startedAt"] == first_sync["startedAt"]
-    assert not status["operationState"]["operation"]["sync"].get("autoHealAttemptsCount")
+    The first sync is no baseline, because Argo CD repeats it for objects that its cache does not have yet.
+    """
+    last_sync = app.wait_until_synced()["operationState"]["startedAt"]
+
+    for _ in range(5):
+        app.refresh()
+        status = app.status
+        assert status["sync"]["status"] == "Synced", status["resources"]
+        assert status["operationState"]["startedAt"] == last_sync
 
 
 @pytest.fixture
@@ -171,10 +176,10 @@ def test_every_example_stays_synced(cluster, examples, options, tmp_path):
     app = Application.create(cluster, "examples", tmp_path, "default", *options)
     try:
         app.commit(examples=examples)
-        first_sync = app.wait_for_operation("Succeeded")
+        app.wait_for_operation("Succeeded")
         eventually(all_reconciled)
 
-        assert_stays_synced(app, first_sync)
+        assert_stays_synced(app)
         assert len(app.status["resources"]) == len(examples)
     finally:
         app.delete()
@@ -206,10 +211,10 @@ class TestChart:
 
         try:
             app.commit(values=[values])
-            first_sync = app.wait_for_operation("Succeeded")
+            app.wait_for_operation("Succeeded")
             cluster.settle(SYSTEM, "deployment/moorage")  # the operator has added its CA to the webhooks
 
-            assert_stays_synced(app, first_sync)
+            assert_stays_synced(app)
             assert "moorage-delegation" in app.health_of("StatefulSet")
         finally:
             app.delete(cascade=True)
