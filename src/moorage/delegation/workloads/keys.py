@@ -19,7 +19,7 @@ _RSA_EXPONENT: Final = 65537
 
 
 class _Registry(jws.JWSRegistry):
-    max_header_length = MAX_LENGTH  # the default has no room for a certificate chain in x5c
+    max_header_length = MAX_LENGTH  # the default is too small for a certificate chain in x5c
 
 
 _REGISTRIES: Final = {
