@@ -21,8 +21,9 @@ launch() {
     done
     exec setsid unshare --net --mount --pid --cgroup --uts --ipc --fork --kill-child --mount-proc catatonit -- "$HERE/worker.sh" inside
   ) </dev/null >log/node 2>&1 &
-  within 30 pgrep -P $!
-  pgrep -P $! >pid
+  # The name excludes the short-lived children that prepare the cgroups.
+  within 30 pgrep -P $! -x catatonit || fail "$name did not start"
+  pgrep -P $! -x catatonit >pid
 
   # The first node's pods must never get this node's address.
   mkdir -p /var/lib/cni/networks/pods
