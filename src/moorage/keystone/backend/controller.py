@@ -24,7 +24,7 @@ from .decide import decide
 from .external.connection import BY_CREDENTIAL, CREDENTIAL_INDEX
 from .federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from .federation.status_details import BY_KEYSTONE
-from .observe import USABLE, observe
+from .observe import observe, usability
 from .observe_conflicts import BY_DOMAIN, domain_of
 from .reference import external_id, keystone_id, keystone_key, keystone_type
 from .render import VARIANTS
@@ -108,17 +108,12 @@ def _keystone_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     """Ignore status changes that affect neither API availability nor a failure. A rollout causes many of them."""
     if old is None or new is None or declared_change(old, new):
         return True
-    return _api_conditions(old) != _api_conditions(new) or _failure(old) != _failure(new)
+    return usability(old) != usability(new) or _failure(old) != _failure(new)
 
 
 def _failure(keystone: JsonObject) -> Health | None:
     health = health_of(keystone)
     return health if health.is_failing else None
-
-
-def _api_conditions(keystone: JsonObject) -> list[tuple[object, ...]]:
-    stored = (keystone.get("status") or {}).get("conditions") or ()
-    return [(item["type"], item["status"], item.get("message")) for item in stored if item["type"] in USABLE]
 
 
 def _deployment_changed(old: JsonObject | None, new: JsonObject | None) -> bool:

@@ -6,14 +6,11 @@ after each probe of its directory, and a login when the token expires.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
-from typing import Final
 
 from moorage.core import conditions
-from moorage.core.conditions import Condition
 from moorage.core.health import Check, health_of, pending
 from moorage.core.meta import JsonObject, Key, is_terminating
 from moorage.core.secret import SecretText
@@ -47,9 +44,6 @@ from .render_inputs import Data, RenderInputs
 from .roles.observe_directory import with_directory_roles
 from .roles.record import recorded_groups
 from .state import BackendState, KeystoneFacts, Lookup, own_ids
-
-USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
-"""The conditions that show whether a Keystone can be queried."""
 
 
 async def observe(ctx: ReconcileContext, key: Key, *, monitors: bool = True) -> BackendState | None:
@@ -196,7 +190,7 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
         return None
     bootstrap = obj["spec"]["bootstrap"]
     stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
-    usable, why = _usable(stored)
+    usable, why = usability(obj)
     ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
     return KeystoneFacts(
         name=name,
@@ -219,11 +213,15 @@ def _skip_message(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str
     return next((item["message"] for item in skipped if (item["name"], item["observedGeneration"]) == ours), "")
 
 
-def _usable(stored: Sequence[Condition]) -> tuple[bool, str]:
+def usability(keystone: JsonObject) -> tuple[bool, str]:
     """Check that the API is up and bootstrapped. Every login fails until the bootstrap Job completes."""
-    api, bootstrap = (conditions.find(stored, name) for name in USABLE)
+    stored = conditions.from_wire((keystone.get("status") or {}).get("conditions"))
+    api, bootstrap, ready = (conditions.find(stored, name) for name in ("KeystoneAPIReady", "BootstrapReady", READY))
+
     if api is None or not api.is_true:
-        return False, api.message if api else ""
+        # A reconcile that stops at an earlier step leaves the API's condition as it was, so Ready has the newer cause.
+        cause = ready if ready and not ready.is_true else api
+        return False, cause.message if cause else ""
     if bootstrap is not None and not bootstrap.is_true:
         return False, f"its administrator is not set up yet: {bootstrap.message}"
     return True, ""
