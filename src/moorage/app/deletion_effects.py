@@ -8,7 +8,7 @@ from typing import Final
 
 from moorage.app.cluster import label_of, moorage_kinds
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of
-from moorage.keystone.backend.adoption.preview import deletion_effects
+from moorage.keystone.backend.adoption.preview import declared_deletion_effects, deletion_effects
 from moorage.keystone.service.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
@@ -57,6 +57,20 @@ async def effects(client: Client, obj: JsonObject) -> list[str]:
         data = await retained_data(client, obj["metadata"]["name"])
         return ["deletes everything in it" + (f", including the data in {', '.join(data)}" if data else "")]
     return list(_of_spec(obj))
+
+
+def declared_effects(manifest: JsonObject) -> list[str]:
+    """Like `effects`, from the manifest alone."""
+    if manifest["kind"] == "Namespace":
+        return ["deletes everything in it"]
+
+    if manifest["kind"] == "Keystone":
+        verb = "deletes" if text_at(manifest, "spec", "deletionPolicy") == "Delete" else "keeps"
+        return [f"{verb} its keys and any embedded database"]
+
+    if manifest["kind"] == "KeystoneIdentityBackend":
+        return declared_deletion_effects(manifest)
+    return list(_of_spec(manifest))
 
 
 def _of_spec(obj: JsonObject) -> Iterator[str]:

@@ -34,11 +34,17 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
         if (item.kind, item.key) in kept:
             continue
         if prune:
-            findings.append(_finding(item, "warning", "", "Removed", _REMOVED))
+            findings.append(_finding(item, "warning", "", "Removed", _removal(item)))
         else:
             notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
 
     return result._replace(findings=tuple(findings), notes=tuple(notes))
+
+
+def _removal(item: Manifest) -> str:
+    from moorage.app.deletion_effects import declared_effects  # slow to load
+
+    return "; that ".join((_REMOVED, *declared_effects(item.object)))
 
 
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:

@@ -52,7 +52,8 @@ def command(
         for note in result.notes:
             click.echo(printable(str(note)), err=True)
         for finding in result.findings:
-            where = f"{finding.file}: document {finding.document}: {finding.kind} {finding.namespace}/{finding.name}"
+            name = finding.name if finding.kind == "Namespace" else f"{finding.namespace}/{finding.name}"
+            where = f"{finding.file}: document {finding.document}: {finding.kind} {name}"
             click.echo(printable(f"{where}: {finding.severity}: {finding.message}"))
         errors = sum(1 for finding in result.findings if finding.severity == "error")
         warnings = len(result.findings) - errors

@@ -32,12 +32,25 @@ def deletion_effects(obj: JsonObject) -> Iterator[str]:
         verb = "keeps" if on_delete(backend) == "Release" else "revokes"
         yield f"{verb} the role assignments that it made for directory groups ({grants})"
 
+    yield _domain(backend)
+
+
+def declared_deletion_effects(manifest: JsonObject) -> list[str]:
+    """Without a status, only the domain's fate is known."""
+    try:
+        return [_domain(KIND.parse(manifest))]
+    except ValidationError:
+        return []
+
+
+def _domain(backend: KeystoneIdentityBackend) -> str:
     domain = backend.spec.domain
+    reasons = {item.reason for item in backend.status.conditions}
     is_shared = any(item.other_protocols for item in applied_of(backend).identity_providers)
     is_refused = not reasons.isdisjoint({"DomainAlreadyExists", CHANGE_HELD_BACK})
     is_foreign = domain.mode == "Adopt" or (is_refused and not backend.status.domain_id)
     deletes = domain.deletion_policy == "Delete" and on_delete(backend) == "Delete" and not (is_shared or is_foreign)
-    yield f'{"deletes" if deletes else "keeps"} domain "{domain.name}", with its projects and role assignments'
+    return f'{"deletes" if deletes else "keeps"} domain "{domain.name}", with its projects and role assignments'
 
 
 def _settings(backend: KeystoneIdentityBackend) -> Iterator[str]:
