@@ -11,6 +11,7 @@ from .invisible import escaped
 FORCE_ROLLOUT: Final = "moorage.internal/force-rollout"
 """Annotation whose value names the held change to roll out."""
 CHANGE_HELD_BACK: Final = "ChangeHeldBack"
+ID_REVISION_PREFIX: Final = "ids-"
 
 
 class HeldChange(NamedTuple):
@@ -77,7 +78,7 @@ class Edit(NamedTuple):
 def revision_of(edits: Sequence[Edit]) -> str:
     """Identify exactly these edits, so that an annotation left from them forces no later one."""
     values = repr([(edit.path, edit.before, edit.after) for edit in edits])
-    return f"ids-{content_hash({'edits': values.encode()})[:8]}"
+    return f"{ID_REVISION_PREFIX}{content_hash({'edits': values.encode()})[:8]}"
 
 
 def held_warnings(edits: Sequence[Edit], annotations: Mapping[str, str] | None = None) -> list[str]:

@@ -87,8 +87,15 @@ async def test_inherited_roles_can_be_revoked(env, mode, finalize):
     assert not env.stub.federated.grants
 
 
-@pytest.mark.parametrize(("manifest", "edit"), [(LDAP, OTHER_URL), (LDAP, OTHER_ATTRIBUTE), (OIDC, OTHER_ISSUER)])
-async def test_another_source_is_held_until_forced(env, manifest, edit):
+@pytest.mark.parametrize(
+    ("manifest", "edit", "field"),
+    [
+        (LDAP, OTHER_URL, "spec.ldap.url"),
+        (LDAP, OTHER_ATTRIBUTE, "spec.ldap.users.idAttribute"),
+        (OIDC, OTHER_ISSUER, "spec.oidc.issuer"),
+    ],
+)
+async def test_another_source_is_held_until_forced(env, manifest, edit, field):
     domain = await attach(env, manifest)
     await prune(env)
 
@@ -97,9 +104,33 @@ async def test_another_source_is_held_until_forced(env, manifest, edit):
     await settle(env)
     stored = await env.stored()
     assert conditions(stored)["DomainReady"] == "False/ChangeHeldBack"
+    assert stored["status"]["heldChange"]["fields"] == [field]
 
     await annotate(env, FORCE_ROLLOUT, stored["status"]["heldChange"]["revision"])
     assert await roll_out(env) == domain
+
+
+async def health_reasons(env):
+    await settle(env)
+    return {check["reason"] for check in (await env.stored())["status"]["health"].get("checks", ())}
+
+
+@pytest.mark.parametrize(("recreated", "value"), [(True, None), (False, None), (False, "true")])
+async def test_forced_ids_are_reported_until_the_annotation_is_removed(env, recreated, value):
+    await attach(env, LDAP)
+    if recreated:
+        await prune(env)
+        await create(env, LDAP, **OTHER_ATTRIBUTE)
+    else:
+        await env.edit(**OTHER_ATTRIBUTE)
+    assert "IDChangeForced" not in await health_reasons(env)
+
+    await annotate(env, FORCE_ROLLOUT, value or (await env.stored())["status"]["heldChange"]["revision"])
+    await roll_out(env)
+    assert "IDChangeForced" in await health_reasons(env)
+
+    await annotate(env, FORCE_ROLLOUT, None)
+    assert "IDChangeForced" not in await health_reasons(env)
 
 
 async def test_held_successor_deletes_nothing(env):
@@ -153,7 +184,13 @@ async def test_refused_tag_delays_no_revocation(env):
     assert not env.stub.federated.grants
 
 
-@pytest.mark.parametrize(("manifest", "source"), [(LDAP, "12285f652c90b629"), (OIDC, "533ec0d54261c51c")])
+@pytest.mark.parametrize(
+    ("manifest", "source"),
+    [
+        (LDAP, "ed54d7e5a2d9279b.74b480e3a788cbff.66927183c9824a60.164048287e4a43d8"),
+        (OIDC, "88d41472f4ae931b.0deab5e4120fa5ea.d16ac33f91110ad5.97994ac8c89c2b08"),
+    ],
+)
 async def test_stored_tag_never_changes(env, manifest, source):
     domain = await attach(env, manifest)
 

@@ -9,6 +9,7 @@ from moorage.core.health import Check, Result
 from moorage.keystone.types.backend import READY
 
 from .federation.health import provider_checks
+from .ldap.changed_ids import changed_id_checks
 from .ldap.health import directory_checks
 from .state import BackendState, Lookup
 
@@ -21,7 +22,11 @@ def checks_of(state: BackendState) -> tuple[Check, ...]:
     if state.terminating or state.keystone is None:
         return ()
 
-    own = directory_checks(state) if state.served.spec.type == "LDAP" else provider_checks(state)
+    if state.served.spec.type == "LDAP":
+        own = (*directory_checks(state), *changed_id_checks(state))
+    else:
+        own = provider_checks(state)
+
     return (*_keystone_failure(state), *_domain_failure(state), *own)
 
 

@@ -21,7 +21,7 @@ KEPT: Final = "kept"
 
 _TAG_LIMIT: Final = 255
 _TAG: Final = re.compile(r"moorage:(?P<origin>created|adopted):(?P<uid>[\w-]+):(?P<namespace>[\w-]*):(?P<name>[\w.-]*)")
-_LINEAGE: Final = re.compile(r"moorage:lineage:(?P<backend>\w+):(?P<source>\w+)")
+_LINEAGE: Final = re.compile(r"moorage:lineage:(?P<backend>\w+):(?P<sources>[\w.]+)")
 _DESCRIPTION: Final = re.compile(
     r"(?P<separator> \| )?KeystoneIdentityBackend (?P<namespace>[\w-]*)/(?P<name>[\w.-]+)"
     r" \(uid (?P<uid>[\w-]+)\), (?P<origin>created|adopted|kept) by Moorage"
@@ -37,19 +37,19 @@ class Owner(NamedTuple):
 
 
 class Lineage(NamedTuple):
-    """Digests of a backend's name and of its source of users. Unlike a marker, this tag outlives the backend."""
+    """Digests of a backend's name and of each setting that decides its users' IDs. This tag outlives the backend."""
 
     backend: str
-    source: str
+    sources: tuple[str, ...]
 
     @property
     def tag(self) -> str:
-        return f"moorage:lineage:{self.backend}:{self.source}"
+        return f"moorage:lineage:{self.backend}:{'.'.join(self.sources)}"
 
 
 def lineage_of(domain: Domain) -> Lineage | None:
     found = next(filter(None, map(_LINEAGE.fullmatch, domain.tags)), None)
-    return Lineage(found["backend"], found["source"]) if found else None
+    return Lineage(found["backend"], tuple(found["sources"].split("."))) if found else None
 
 
 def owner_of(obj: Domain | IdentityProvider | None) -> Owner | None:

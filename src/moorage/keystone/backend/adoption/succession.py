@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import FORCE_ROLLOUT, ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.core.urls import without_user
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.edits import id_attribute, id_sources
@@ -47,7 +47,11 @@ def with_lineage(state: BackendState, cloud: ExternalKeystone | None) -> Backend
     backend = json_digest([keystone, meta.namespace, meta.name])
 
     in_effect = state.served if state.mount.current else accepted_backend(state.served) or state.served
-    return replace(state, lineage=markers.Lineage(backend, json_digest(_user_source(in_effect))))
+    return replace(state, lineage=markers.Lineage(backend, tuple(_digests(in_effect).values())))
+
+
+def _digests(backend: KeystoneIdentityBackend) -> dict[str, str]:
+    return {path: json_digest([path, value]) for path, value in _user_source(backend).items()}
 
 
 def _user_source(backend: KeystoneIdentityBackend) -> dict[str, object]:
@@ -63,7 +67,7 @@ def _user_source(backend: KeystoneIdentityBackend) -> dict[str, object]:
 
     block = federated(backend)
     if block is None:
-        return {}
+        return {"spec.type": spec.type}
 
     path = f"spec.{spec.type.lower()}"
     return {
@@ -108,7 +112,10 @@ def with_claimed_domain(state: BackendState, lookup: Lookup) -> Lookup:
 
 
 def held_succession(state: BackendState, domain: Domain) -> HeldChange:
-    fields = tuple(_user_source(state.served))
+    left = markers.lineage_of(domain)
+    earlier = left.sources if left else ()
+    fields = tuple(path for path, digest in _digests(state.served).items() if digest not in earlier)
+
     revision = _revision(state, domain)
     message = (
         f"domain {state.domain_name!r} belonged to an earlier backend of this name, which identified users differently."
@@ -121,7 +128,7 @@ def held_succession(state: BackendState, domain: Domain) -> HeldChange:
 
 
 def _revision(state: BackendState, domain: Domain) -> str:
-    return f"ids-{json_digest([domain.id, markers.lineage_of(domain), state.lineage])[:8]}"
+    return f"{ID_REVISION_PREFIX}{json_digest([domain.id, markers.lineage_of(domain), state.lineage])[:8]}"
 
 
 def initial_tags(state: BackendState) -> tuple[str, ...]:
