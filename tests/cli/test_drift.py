@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from tests.keystone.backend.harness import backend
 
 from moorage.app.lint import lint_files, lint_manifests
 from moorage.app.systems import admissions_of
@@ -64,3 +65,16 @@ def test_lint_reports_a_removed_object(tmp_path, prune):
 
     assert [item.file for item in (*result.findings, *result.notes)] == [str(tmp_path / "removed.yaml")]
     assert result.valid(strict=True) is not prune
+
+
+@pytest.mark.parametrize(("policy", "effect"), [("Delete", "that deletes"), ("Retain", "that keeps")])
+def test_lint_says_what_a_prune_destroys(tmp_path, policy, effect):
+    directory = backend("corp", "corp")
+    directory["spec"]["domain"]["deletionPolicy"] = policy
+    keystone = directory | {"kind": "Keystone", "spec": {"deletionPolicy": policy}}
+    for number, manifest in enumerate((client("kept"), client(deletionPolicy=policy), directory, keystone)):
+        (tmp_path / f"{number}.yaml").write_text(json.dumps(manifest))
+
+    result = lint_files([str(tmp_path / "0.yaml")], [str(tmp_path)], prune=True)
+
+    assert [effect in finding.message for finding in result.findings] == [True] * 3

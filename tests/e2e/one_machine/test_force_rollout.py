@@ -1,10 +1,15 @@
 """`moorage force-rollout` releases an edit that a real Keystone was spared."""
 
 import asyncio
+import contextlib
+import sqlite3
 
 import pytest
 from tests.e2e import example
 from tests.e2e.cloud import BACKEND, holds
+
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.health import health_of
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
@@ -34,3 +39,28 @@ async def test_group_ids_change_only_when_forced(moorage_up, api):
     after = await group_ids()
     assert after.keys() == before.keys()
     assert after["ship_crew"] != before["ship_crew"]
+
+
+async def test_forced_user_ids_are_not_working_until_repaired(moorage_up, api):
+    async def edit(patch):
+        await api.client.patch(BACKEND, api.key(example.BACKEND), patch)
+
+    await api.apply(example.manifests(moorage_up.directory))
+    await api.ready(example.BACKEND)
+    assert (await api.login("fry", "fry")).status == 201
+
+    await edit({"spec": {"ldap": {"users": {"idAttribute": "entryUUID"}}}})
+    held = await api.until(BACKEND, example.BACKEND, holds("ConfigProjected", "False", "ChangeHeldBack"))
+    await edit({"metadata": {"annotations": {FORCE_ROLLOUT: held["status"]["heldChange"]["revision"]}}})
+    await api.until(BACKEND, example.BACKEND, holds("ConfigProjected"))
+    await api.rolled()
+    await api.until(BACKEND, example.BACKEND, lambda obj: health_of(obj).reason == "IDChangeForced")
+    assert (await api.login("fry", "fry")).status == 409
+
+    (file,) = moorage_up.data.rglob("keystone.sqlite")
+    with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as database:
+        database.execute("DELETE FROM nonlocal_user WHERE domain_id = ?", [held["status"]["domainID"]])
+    assert (await api.login("fry", "fry")).status == 201
+
+    await edit({"metadata": {"annotations": {FORCE_ROLLOUT: None}}})
+    await api.until(BACKEND, example.BACKEND, lambda obj: health_of(obj).verdict == "Working")

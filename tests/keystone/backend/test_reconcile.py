@@ -340,6 +340,19 @@ async def test_other_finalizers_are_kept(env: Harness) -> None:
 # --- failures
 
 
+async def test_waiting_backend_quotes_the_current_cause(env: Harness) -> None:
+    shared = {"status": "False", "reason": "Waiting", "lastTransitionTime": "2026-01-01T00:00:00Z"}
+    causes = {"KeystoneAPIReady": "earlier cause", "Ready": "current cause"}
+    status = {"conditions": [shared | {"type": name, "message": cause} for name, cause in causes.items()]}
+    await env.client.patch(KEYSTONE.resource, KEYSTONE_KEY, {"status": status}, subresource="status")
+
+    await env.backend()
+    await settle(env)
+
+    stored = (await env.stored())["status"]["conditions"]
+    assert "current cause" in next(item["message"] for item in stored if item["type"] == "Ready")
+
+
 @pytest.mark.case("P3", "C16")
 async def test_transient_failures_keep_ready_and_write_nothing(env: Harness) -> None:
     await attached(env)
