@@ -14,7 +14,7 @@ SOURCE = Path(__file__).parents[1] / "src" / "moorage"
 AWAITED = {
     "supervision.py",
     "app/logs.py",
-    "app/machine.py",
+    "app/machine/run.py",
     "app/waiting.py",
     "delegation/batching.py",
     "delegation/spiffe/bundles.py",

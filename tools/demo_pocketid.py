@@ -32,7 +32,7 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
 from moorage.pocketid.rest.client import PocketID, Server
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))

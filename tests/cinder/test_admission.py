@@ -16,8 +16,8 @@ from moorage.cinder import SYSTEM, catalog
 from moorage.cinder.backend.admission import ADMISSION as BACKEND
 from moorage.cinder.service import invariants
 from moorage.cinder.service.admission import ADMISSION as SERVICE
-from moorage.runtime import manifests
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests.offline import lint
 from moorage.schema import Review
 from moorage.schema.fielderror import INDEX
 from moorage.schema.structural import check

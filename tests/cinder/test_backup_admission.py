@@ -4,7 +4,7 @@ import pytest
 from tests.cinder.harness import example
 
 from moorage.cinder import SYSTEM
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 EXPORT = {"server": "nfs.example.com", "path": "/backups"}
 

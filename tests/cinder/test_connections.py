@@ -18,7 +18,7 @@ from moorage.core.secret_data import SecretFault, secret_data
 from moorage.openstack.external import kinds
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.render.ini import read_ini
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 URL_ONLY = {"secretRef": {"name": "url"}}
 RABBIT = "oslo_messaging_rabbit"

@@ -10,7 +10,7 @@ from moorage.app.lint import lint_manifests
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
 from moorage.openstack.kinds import JOB, NETWORK_POLICY
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 pytestmark = pytest.mark.slow
 KINDS = {"cinder": CINDER, "rbd-a": BACKEND, "nfs-a": BACKEND, "vault": BACKUP_BACKEND}

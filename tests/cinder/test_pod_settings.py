@@ -7,7 +7,7 @@ from tests.keystone.service import optional_apis
 from moorage.cinder import SYSTEM
 from moorage.cinder.offline import render
 from moorage.openstack.external.kinds import VPA
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 SCALED = {"updateMode": "Initial", "minReplicas": 1, "maxAllowed": {"cpu": 2}}
 

@@ -16,7 +16,7 @@ from moorage.cinder.types.backend import KIND
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault
 from moorage.render.bundle import Bundle
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 AES256_KEY = "AgCJZYhqAAAAACAAzN3oJQqLEc18jp4Hl3dbK8N0X2Uzx3PPdMXNmIU6voA="
 

@@ -19,7 +19,7 @@ from moorage.keystone import KINDS
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 BACKEND = Key("openstack", "planetexpress")
 BACKENDS = KINDS[1].resource

@@ -16,7 +16,7 @@ import pytest
 from moorage.app.backup import archive
 from moorage.app.backup.create import create_backup
 from moorage.app.backup.restore import restore_backup
-from moorage.app.data_lock import lock_data
+from moorage.app.machine.data_lock import lock_data
 from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.node.pods.users import user_of
 

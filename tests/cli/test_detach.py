@@ -14,10 +14,10 @@ from unittest.mock import Mock
 import pytest
 from tests.node.conftest import pod
 
-from moorage.app.data_lock import lock_data
-from moorage.app.detach import start_detached
-from moorage.app.down import stop_machine
-from moorage.app.machine_state import State, process_in
+from moorage.app.machine.data_lock import lock_data
+from moorage.app.machine.detach import start_detached
+from moorage.app.machine.down import stop_machine
+from moorage.app.machine.state import State, process_in
 from moorage.app.waiting import until
 from moorage.core.meta import Key
 from moorage.kube.client import Client
@@ -64,7 +64,7 @@ def test_concurrent_starts_both_succeed(data):
 def test_start_that_loses_the_race_leaves_no_process(data, monkeypatch):
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as loser, monkeypatch.context() as patch:
         patch.setattr(subprocess, "Popen", Mock(return_value=loser))
-        patch.setattr("moorage.app.detach.process_in", Mock(side_effect=[None, os.getpid()]))
+        patch.setattr("moorage.app.machine.detach.process_in", Mock(side_effect=[None, os.getpid()]))
 
         assert start_detached(data, [], print) == 0
         assert loser.poll() is not None
@@ -104,7 +104,7 @@ def test_down_does_not_signal_a_pid_that_lost_the_lock(data, monkeypatch):
     with lock_data(data):
         pass
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as successor:
-        monkeypatch.setattr("moorage.app.down.process_in", Mock(side_effect=[successor.pid, None]))
+        monkeypatch.setattr("moorage.app.machine.down.process_in", Mock(side_effect=[successor.pid, None]))
         stop_machine(data, 5)
     assert successor.returncode == 0
 

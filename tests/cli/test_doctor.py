@@ -12,7 +12,7 @@ import pytest
 from tests.cli.runner import run_moorage
 from tests.real.process import Command, running
 
-from moorage.app import prerequisites
+from moorage.app.machine import prerequisites
 
 pytestmark = pytest.mark.slow
 

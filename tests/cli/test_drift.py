@@ -8,8 +8,8 @@ from tests.keystone.backend.harness import backend
 from moorage.app.lint import lint_files, lint_manifests
 from moorage.app.systems import admissions_of
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, ROTATE
-from moorage.runtime.manifests import Manifest
-from moorage.runtime.offline import kinds_in
+from moorage.runtime.manifests.files import Manifest
+from moorage.runtime.manifests.offline import kinds_in
 from moorage.runtime.webhook.review import mutate
 
 

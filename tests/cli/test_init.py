@@ -12,7 +12,7 @@ from moorage.app.lint import lint_manifests
 from moorage.app.starters import STARTERS, starter_file
 from moorage.app.systems import KINDS
 from moorage.core.unfilled import MARKER
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 CEPH_KEY = base64.b64encode(struct.pack("<HIIH", 1, 1, 0, 16) + bytes(range(16))).decode()
 

@@ -18,7 +18,7 @@ from moorage.cli.init import command
 from moorage.core.errors import ExternalError, InputError
 from moorage.keystone.backend.federation.mapping_trial import try_backend
 from moorage.keystone.types.backend import KIND
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 SECRET = 'no: "#1'
 ROLE = ("--project", "demo", "--group")

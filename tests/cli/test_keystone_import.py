@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from oslo_config import cfg
 
-from moorage.app.keystone_import import ImportOptions, files_of, import_files
+from moorage.app.keystone.import_backends import ImportOptions, files_of, import_files
 from moorage.app.lint import lint_manifests
 from moorage.core.errors import InputError
 from moorage.keystone.backend.ldap.options import KNOWN
@@ -19,7 +19,7 @@ from moorage.keystone.importing.federation import Provider
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KIND
 from moorage.render.ini import encode, render_ini
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 PASSWORD = "hunter2-xyzzy"
 BASE = f"""[identity]

@@ -6,7 +6,7 @@ import json
 import pytest
 import yaml
 
-from moorage.app.keystone_import import ImportOptions, import_files
+from moorage.app.keystone.import_backends import ImportOptions, import_files
 from moorage.core.errors import InputError
 from moorage.core.unfilled import unfilled
 from moorage.keystone.importing.federation import Provider

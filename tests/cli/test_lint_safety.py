@@ -12,7 +12,7 @@ from tests.keystone import folders
 from moorage.apiserver.patch import merge_patch
 from moorage.app.lint import lint_manifests
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 
 def cases():

@@ -15,7 +15,7 @@ from moorage.cinder.workload.names import BACKEND_LABEL
 from moorage.core.meta import Key
 from moorage.kube import resources
 from moorage.kube.client import Client
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 TYPES = {kind.kind: kind.resource for kind in KINDS} | {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS}
 

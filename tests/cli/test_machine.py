@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorage.app.machine import UpOptions, _until_stopped
+from moorage.app.machine.run import UpOptions, _until_stopped
 
 
 @pytest.mark.parametrize("failing", ["operator", "node"])

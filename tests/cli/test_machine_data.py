@@ -11,7 +11,7 @@ from contextlib import closing
 import pytest
 from tests.cli.runner import run_moorage
 
-from moorage.app.remembered_options import (
+from moorage.app.machine.remembered_options import (
     RECORD,
     earlier_options,
     remember_publications,

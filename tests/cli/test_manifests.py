@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from moorage.core.errors import InputError
-from moorage.runtime.manifests import read
+from moorage.runtime.manifests.files import read
 
 OBJECT = "apiVersion: v1\nkind: Secret\nmetadata:\n  name: {}\n"
 

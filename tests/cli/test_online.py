@@ -18,7 +18,7 @@ from moorage.core.meta import JsonObject
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 NOT_READY = [
     condition("DomainReady", "False", "AdminSecretUnavailable", "admin Secret keystone-admin does not exist"),

@@ -12,7 +12,7 @@ from tests.secret_table import CANARY, SECRETS
 from moorage.app.systems import KINDS
 from moorage.core.meta import Key
 from moorage.kube import resources
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 TYPES = {kind.kind: kind.resource for kind in KINDS} | {"ConfigMap": resources.CONFIG_MAPS, "Secret": resources.SECRETS}
 INI = "".join(f"{name} = {value}\n" for name, value in SECRETS.items())

@@ -14,7 +14,7 @@ from tests.cli.harness import up
 from tests.e2e.cloud import cloud
 from tests.real.ports import free_port
 
-from moorage.app.systemd import unit
+from moorage.app.machine.systemd import unit
 from moorage.core.errors import InputError
 from moorage.kube.resources import ENDPOINTS, SERVICES
 from moorage.node.network.publish import PUBLISHED, annotation, parse_publications, published_address

@@ -16,8 +16,8 @@ from tests.cli.harness import declare
 from moorage.app.lint import lint_files
 from moorage.app.systems import admissions_of
 from moorage.core.errors import InputError
-from moorage.runtime.manifests import read
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.files import read
+from moorage.runtime.manifests.offline import lint
 
 TEXT = (EXAMPLE / "30-backend.yaml").read_text()
 BACKEND = yaml.safe_load(TEXT)

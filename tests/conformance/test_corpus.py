@@ -13,8 +13,8 @@ from tests.conformance.verdicts import ROOT, AdmissionServer
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
 from moorage.keystone import ADMISSIONS
 from moorage.keystone.types.backend import KIND
-from moorage.runtime import manifests
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests.offline import lint
 
 pytestmark = pytest.mark.slow
 

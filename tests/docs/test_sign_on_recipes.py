@@ -13,7 +13,7 @@ from moorage.keystone.backend.federation.claim_names import bare_name
 from moorage.keystone.backend.federation.desired import rules_of
 from moorage.keystone.mapping.engine import login
 from moorage.keystone.types.backend import KIND
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 ROOT = Path(__file__).parents[2]
 STARTERS = ["oidc", "saml", "oidc external", "saml external"]

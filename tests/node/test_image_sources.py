@@ -4,7 +4,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorage.app.prerequisites import check_demo
+from moorage.app.machine.prerequisites import check_demo
 from moorage.core.errors import InputError
 from moorage.node.images import sources
 from moorage.node.images.sources import KEYRING, MIRROR, SECURITY_MIRROR, AptSource, choose_sources

@@ -24,7 +24,7 @@ from moorage.node.network.addresses import claim
 from moorage.node.pods import launch, worker
 from moorage.node.pods.container import alive, is_supervised
 from moorage.node.pods.shim import write_json
-from moorage.runtime.pod_failures import pod_failure
+from moorage.runtime.failures.pod_failures import pod_failure
 
 from .conftest import Machine, is_ready, phase, pod
 

@@ -10,7 +10,7 @@ from moorage.app.systems import ADMISSIONS
 from moorage.cinder import offline as cinder
 from moorage.keystone import offline as keystone
 from moorage.openstack.pods import REQUIRED
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 TERM = {"labelSelector": {"matchLabels": {"app": "x"}}, "topologyKey": "zone"}

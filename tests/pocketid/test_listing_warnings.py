@@ -3,7 +3,7 @@
 import pytest
 
 from moorage.app.lint import lint_manifests
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 
 def resource(kind, namespace, name, **spec):

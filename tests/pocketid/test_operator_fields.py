@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from moorage.pocketid import ADMISSIONS
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 from .admission import BY_KIND, admit, complete
 

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 import pytest
 
 from moorage.core.remote_errors import redact
-from moorage.runtime.log_lines import relevant_line
-from moorage.runtime.pod_failures import SERVING, failure_messages, has_container_error, pod_failure
-from moorage.runtime.workload_failures import workload_failures
+from moorage.runtime.failures.log_lines import relevant_line
+from moorage.runtime.failures.pod_failures import SERVING, failure_messages, has_container_error, pod_failure
+from moorage.runtime.failures.workload_failures import workload_failures
 
 IMAGE = "registry.example/keystone:30"
 OSLO = "2026-03-01 10:00:00.150 3"

@@ -14,8 +14,8 @@ from moorage.core.secret_data import as_stored
 from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
-from moorage.runtime.manifests import Manifest
-from moorage.runtime.offline import kinds_in
+from moorage.runtime.manifests.files import Manifest
+from moorage.runtime.manifests.offline import kinds_in
 from moorage.schema.review import BlockedHostWarning
 
 _FIRST: Final = ("Namespace", CRDS.kind, "ServiceAccount", "Secret", "ConfigMap")

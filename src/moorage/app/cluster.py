@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
-    from moorage.runtime.manifests import Manifest
+    from moorage.runtime.manifests.files import Manifest
     from moorage.schema import Kind
 
 T = TypeVar("T")
@@ -65,9 +65,9 @@ def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> 
 
 def _require_running(target: Target) -> None:
     """Raise ConnectionFailed with the command that starts it, if the target is a stopped machine."""
-    from moorage.app.data_lock import data_flag
-    from moorage.app.machine_lookup import machine_of
-    from moorage.app.machine_state import State, process_in
+    from moorage.app.machine.data_lock import data_flag
+    from moorage.app.machine.lookup import machine_of
+    from moorage.app.machine.state import State, process_in
     from moorage.kube.errors import ConnectionFailed
 
     data = machine_of(target.kubeconfig, target.context)

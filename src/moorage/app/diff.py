@@ -15,8 +15,8 @@ from moorage.core.redaction import redacted_object
 from moorage.core.secret_data import as_stored
 from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
-from moorage.runtime.manifests import Manifest
-from moorage.runtime.offline import Finding, kinds_in, lint, path_of
+from moorage.runtime.manifests.files import Manifest
+from moorage.runtime.manifests.offline import Finding, kinds_in, lint, path_of
 
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 

@@ -11,9 +11,10 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import REDACTED
 from moorage.core.spelling import correction
 from moorage.core.unfilled import unfilled
-from moorage.runtime import gitops, manifests
-from moorage.runtime.manifests import Manifest, Note
-from moorage.runtime.offline import Finding, LintResult, kinds_in, lint, path_of
+from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import gitops
+from moorage.runtime.manifests.files import Manifest, Note
+from moorage.runtime.manifests.offline import Finding, LintResult, kinds_in, lint, path_of
 from moorage.schema import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")

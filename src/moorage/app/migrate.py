@@ -12,7 +12,7 @@ from moorage.keystone.types.backend import ADOPT
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.kube.resources import CRDS
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 from moorage.runtime.parsing import text_at, value_at
 from moorage.schema import Kind
 

@@ -17,8 +17,8 @@ from moorage.keystone.offline import render as render_keystone
 from moorage.pocketid import offline
 from moorage.pocketid.settings import settings
 from moorage.runtime.install import to_yaml
-from moorage.runtime.manifests import Note
-from moorage.runtime.offline import Finding
+from moorage.runtime.manifests.files import Note
+from moorage.runtime.manifests.offline import Finding
 
 
 class RenderSummary(NamedTuple):

@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
-    from moorage.runtime.manifests import Manifest
+    from moorage.runtime.manifests.files import Manifest
 
 
 class Named(NamedTuple):

@@ -25,7 +25,7 @@ def command(name: str, keep: bool, verbose: bool) -> None:
 
     Example:  moorage demo ldap --keep
     """
-    from moorage.app.prerequisites import require_demo
+    from moorage.app.machine.prerequisites import require_demo
     from moorage.demo.runner import run_demo
 
     require_demo(name)

@@ -40,7 +40,7 @@ def command(
     Example:  moorage diff manifests/
     """
     from moorage.app.diff import compare_manifests
-    from moorage.runtime import manifests
+    from moorage.runtime.manifests import files as manifests
 
     notes: list[manifests.Note] = []
     found = manifests.read(all_paths(filenames, paths), notes)

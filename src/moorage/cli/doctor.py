@@ -19,7 +19,7 @@ def command(demo: str | None, output: Output) -> None:
 
     Example:  moorage doctor cinder
     """
-    from moorage.app.prerequisites import check_demo, check_machine, describe_missing, install_command
+    from moorage.app.machine.prerequisites import check_demo, check_machine, describe_missing, install_command
     from moorage.cli.output import print_json, print_table
 
     checks = check_demo(demo) if demo else check_machine()

@@ -20,7 +20,7 @@ def command(data: str, timeout: str) -> None:
 
     Example:  moorage down --data /var/lib/moorage
     """
-    from moorage.app.down import stop_machine
+    from moorage.app.machine.down import stop_machine
 
     folder = choose_data(data, follow_kubeconfig=True)
     stopped = stop_machine(folder, positive_seconds("--timeout", timeout))

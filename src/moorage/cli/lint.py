@@ -35,7 +35,7 @@ def command(
     Example:  moorage lint manifests/
     """
     from moorage.app.lint import lint_files
-    from moorage.runtime.offline import unreadable
+    from moorage.runtime.manifests.offline import unreadable
 
     if prune and not old:
         raise click.UsageError("--prune needs the previous manifests; add --old")

@@ -16,8 +16,8 @@ def choose_data(text: str, *, follow_kubeconfig: bool) -> Path:
     The kubeconfig decides only while the default directory does not exist, because scripts may rely on the default.
     Commands that create a machine never follow it. Otherwise a script's `up` and `down` would stop the other machine.
     """
-    from moorage.app.data_lock import data_flag
-    from moorage.app.machine_lookup import machine_of
+    from moorage.app.machine.data_lock import data_flag
+    from moorage.app.machine.lookup import machine_of
 
     folder = data_directory(text)
     if click.get_current_context().get_parameter_source("data") is not click.core.ParameterSource.DEFAULT:

@@ -11,7 +11,7 @@ from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.runtime.manifests import Manifest
+    from moorage.runtime.manifests.files import Manifest
 
 _FILENAME: dict[str, Any] = {
     "multiple": True,
@@ -34,7 +34,7 @@ def all_paths(filenames: tuple[str, ...], paths: tuple[str, ...]) -> tuple[str, 
 
 def read_manifests(paths: Sequence[str]) -> list[Manifest]:
     """Read the objects and report skipped files, or raise InputError if there is no object."""
-    from moorage.runtime import manifests
+    from moorage.runtime.manifests import files as manifests
 
     if not paths:
         raise click.UsageError("Name the manifests with -f PATH")

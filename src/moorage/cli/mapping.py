@@ -37,7 +37,7 @@ def try_login(file: str, claims: str | None, claim: tuple[str, ...], name: str |
 
     Example:  moorage mapping test backend.yaml --claim preferred_username=alice --claim 'groups=dev;ops'
     """
-    from moorage.app.mapping import KeystoneMapping, load_rules
+    from moorage.app.keystone.mapping import KeystoneMapping, load_rules
     from moorage.keystone.backend.federation.mapping_trial import try_backend, try_rules
     from moorage.keystone.backend.federation.trial_report import trial_json, trial_lines
     from moorage.keystone.mapping.claim_files import claims_of

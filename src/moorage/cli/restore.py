@@ -22,7 +22,7 @@ def command(archive: Path, data: str) -> None:
     Example:  moorage restore moorage.tar.gz --data /var/lib/moorage
     """
     from moorage.app.backup.restore import restore_backup
-    from moorage.app.data_lock import data_flag
+    from moorage.app.machine.data_lock import data_flag
 
     folder = choose_data(data, follow_kubeconfig=False)
     restore_backup(archive, folder)

@@ -12,7 +12,7 @@ from moorage.cli.machine_data import choose_data
 from moorage.cli.options import allowed_networks_option, data_option, positive_seconds, probe_interval_option
 
 if TYPE_CHECKING:
-    from moorage.app.machine import UpOptions
+    from moorage.app.machine.run import UpOptions
 
 
 @click.command("up")
@@ -69,11 +69,11 @@ def command(
 
     Example:  moorage up --data /var/lib/moorage
     """
-    from moorage.app.detach import start_detached
-    from moorage.app.machine import UpOptions, extra_images, nfs_mounts, run_machine
+    from moorage.app.machine.detach import start_detached
+    from moorage.app.machine.prerequisites import warn_about_machine
+    from moorage.app.machine.run import UpOptions, extra_images, nfs_mounts, run_machine
+    from moorage.app.machine.systemd import unit
     from moorage.app.operator import allowed_networks
-    from moorage.app.prerequisites import warn_about_machine
-    from moorage.app.systemd import unit
     from moorage.core.durations import parse_duration
     from moorage.core.errors import InputError
     from moorage.node.network.publish import parse_publications

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.app.cluster import kind_named
-from moorage.app.prerequisites import DEMO_IMAGES
+from moorage.app.machine.prerequisites import DEMO_IMAGES
 from moorage.core.meta import Key
 from moorage.demo.cloud import SPACE, TIMEOUT, Cloud, read_example
 from moorage.demo.console import Console

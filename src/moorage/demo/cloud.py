@@ -14,7 +14,7 @@ from moorage.demo.console import Console
 from moorage.demo.example_files import example
 from moorage.kube import resources
 from moorage.kube.client import Client
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 SPACE = "openstack"
 KEYSTONE = Key(SPACE, "keystone")

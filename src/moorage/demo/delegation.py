@@ -14,7 +14,7 @@ from typing import Any
 import aiohttp
 import yaml
 
-from moorage.app.prerequisites import DEMO_IMAGES
+from moorage.app.machine.prerequisites import DEMO_IMAGES
 from moorage.core.errors import ExternalError
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import SERVICE_GRANT

@@ -7,7 +7,7 @@ import socket
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorage.app.prerequisites import DEMO_IMAGES
+from moorage.app.machine.prerequisites import DEMO_IMAGES
 from moorage.core.meta import JsonObject, Key
 from moorage.demo.cloud import KEYSTONE, SPACE, Cloud, condition, read_example
 from moorage.demo.console import Console

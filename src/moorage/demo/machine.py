@@ -8,8 +8,8 @@ from collections import deque
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
 
-from moorage.app.machine import IMAGES
-from moorage.app.prerequisites import unbuilt
+from moorage.app.machine.prerequisites import unbuilt
+from moorage.app.machine.run import IMAGES
 from moorage.core.errors import ExternalError
 from moorage.demo.console import Console
 from moorage.demo.runner import MOORAGE

@@ -9,7 +9,7 @@ from collections.abc import Collection
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.runtime.pod_failures import with_rollout_causes
+from moorage.runtime.failures.pod_failures import with_rollout_causes
 
 from .kinds import DEPLOYMENT, NETWORK_POLICY, PDB, SERVICE
 from .pods import API, PORT_NAME, with_pull_policy

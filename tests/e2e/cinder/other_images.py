@@ -10,7 +10,7 @@ from pathlib import Path
 from uv import find_uv_bin
 
 from moorage import cinder
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.node.images.recipe import load
 from moorage.node.images.store import ImageStore, default_cache
 

@@ -9,7 +9,7 @@ import pytest
 from tests.e2e.cinder.image_python import python
 from tests.real.environments import UV, run
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.demo.servers.ceph import ceph
 from moorage.node.images.store import ImageStore, default_cache
 

@@ -10,7 +10,7 @@ import pytest
 from tests.e2e.cinder.image_python import python
 from tests.e2e.cinder.other_images import CURRENT, NAME, PREVIOUS, WITHOUT_CEPH, variant
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.cinder.scripts.try_image import DRIVERS
 from moorage.node.images.store import ImageStore, default_cache
 

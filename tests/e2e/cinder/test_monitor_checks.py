@@ -12,7 +12,7 @@ from tests.real.ports import free_port
 from tests.real.process import poll
 from tests.real.rabbitmq import rabbitmq
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.cinder import ceph as files
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.secret import SecretText

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from tests.real.process import Command, poll
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.cinder import scripts
 from moorage.cinder.scripts.monitor_nfs import _mount_fault
 from moorage.node.images.store import ImageStore, default_cache

@@ -10,7 +10,7 @@ from tests.real.certificates import Authority
 from tests.real.ports import free_port
 from tests.real.rabbitmq import rabbitmq
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.cinder.service.transport import Broker, Transport, UnusableTransport, read_transport
 from moorage.cinder.types.service import Messaging
 from moorage.core.secret_data import as_stored

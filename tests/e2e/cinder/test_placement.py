@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 import pytest
 from tests.e2e.cinder.image_python import python
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.cinder.audit.placement import Request, causes, place
 from moorage.cinder.audit.snapshot import Pool, Snapshot, VolumeType
 from moorage.node.images.store import ImageStore, default_cache

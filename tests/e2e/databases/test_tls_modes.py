@@ -8,7 +8,7 @@ from tests.real.certificates import Authority
 from tests.real.database import NAME, USER
 from tests.real.mariadb import mariadb
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.core.meta import Key, Ref
 from moorage.keystone.types.service import PROFILE
 from moorage.node.images.store import ImageStore, default_cache

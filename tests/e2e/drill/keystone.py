@@ -21,7 +21,7 @@ from tests.real.unprivileged import program
 
 from moorage.core.meta import key_of
 from moorage.kube.resources import PODS, SECRETS
-from moorage.runtime.pod_failures import pod_condition
+from moorage.runtime.failures.pod_failures import pod_condition
 
 from .drill import MACHINE_ARGUMENTS, Row, Site
 

@@ -19,7 +19,7 @@ from tests.real.keycloak import keycloak, oidc_client
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 
-from moorage.app.device_login import DeviceOptions, device_entry
+from moorage.app.keystone.device_login import DeviceOptions, device_entry
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.e2e, pytest.mark.conformance, pytest.mark.timeout(900)]
 GUIDE = Path(__file__).parents[3] / "docs" / "guides" / "cannot-log-in.md"

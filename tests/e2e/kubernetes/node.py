@@ -10,7 +10,7 @@ import signal
 import sys
 from pathlib import Path
 
-from moorage.app.machine import IMAGES, extra_images
+from moorage.app.machine.run import IMAGES, extra_images
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.node.node import Node

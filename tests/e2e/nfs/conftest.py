@@ -7,7 +7,7 @@ from tests.e2e.nfs.pods import Pod
 from tests.e2e.nfs.server import NFSServer
 from tests.e2e.nfs.vm import booted
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.node.images.store import ImageStore, default_cache
 
 

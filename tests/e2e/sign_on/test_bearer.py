@@ -16,7 +16,7 @@ from tests.e2e.sign_on.site import Deployed, Existing, sign_on_site
 from tests.real.providers.oidc_provider import AUDIENCE, CLIENT, JWT_CLIENT, OTHER_CLIENT, PUBLIC_CLIENT, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 
-from moorage.app.device_login import DeviceOptions, device_entry
+from moorage.app.keystone.device_login import DeviceOptions, device_entry
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 GUIDE = Path(__file__).parents[3] / "docs/guides/oidc.md"

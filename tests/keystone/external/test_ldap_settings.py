@@ -8,7 +8,7 @@ from tests.keystone.external.random_settings import accepted_settings
 from moorage.app.lint import lint_manifests
 from moorage.keystone.backend.ldap.api_config import api_config
 from moorage.keystone.backend.ldap.variant import validated_section
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 
 def as_keystone_reads(options):

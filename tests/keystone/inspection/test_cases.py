@@ -18,7 +18,7 @@ from moorage.core.errors import InputError
 from moorage.core.printable import printable
 from moorage.keystone.backend.ldap.products import root_entry_of
 from moorage.keystone.inspection import dn
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 CASES = folders.CASES / "keystone-inspection"
 IPA_GROUPS = "cn=groups,cn=accounts,dc=ipa,dc=test"

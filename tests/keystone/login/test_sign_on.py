@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from tests.keystone.plan import clouds
 
-from moorage.app.login_claims import pasted_claims
+from moorage.app.keystone.login_claims import pasted_claims
 from moorage.core.errors import InputError
 from moorage.keystone.login.facts import Access, Assignment, NoAnswer
 from moorage.keystone.login.sign_on.decide import explain

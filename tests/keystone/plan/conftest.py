@@ -7,7 +7,7 @@ from moorage.app.cluster import FIELD_MANAGER, resource_named
 from moorage.app.plan.resources import load
 from moorage.app.plan.simulation import simulate
 from moorage.openstack.identity.errors import error_of
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 
 class Planning(Harness):

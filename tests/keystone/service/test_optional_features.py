@@ -23,7 +23,7 @@ from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CRDS
 from moorage.openstack.external import kinds
 from moorage.openstack.kinds import CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 
 MANAGED = {
     "clusterRef": {"name": "db"},

@@ -21,7 +21,7 @@ from moorage.keystone.service.observe import HEALTH_CHECK_PATH, probe
 from moorage.keystone.service.plan import Probe
 from moorage.openstack.database import CHECK_COMMAND, connection_url
 from moorage.openstack.jobs import JobReasons
-from moorage.runtime.pod_failures import SERVING, failure_messages
+from moorage.runtime.failures.pod_failures import SERVING, failure_messages
 from moorage.runtime.workload_http import DirectHttp
 
 ENDED = {

@@ -21,7 +21,7 @@ from typing import IO
 
 from moorage.app.backup import archive
 from moorage.app.backup.archive import SERVICE_BLOCK, STORE, VOLUME_DEPTH, Writer
-from moorage.app.data_lock import DataInUse, data_flag, lock_data
+from moorage.app.machine.data_lock import DataInUse, data_flag, lock_data
 from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.files import sync_directory
 from moorage.node.pods.orphans import live_runs

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import IO
 
 from moorage.app.backup import archive
-from moorage.app.data_lock import LOCK, lock_data
+from moorage.app.machine.data_lock import LOCK, lock_data
 from moorage.core.errors import InputError
 from moorage.files import sync_directory, sync_filesystem
 

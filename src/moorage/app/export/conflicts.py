@@ -14,7 +14,7 @@ from moorage.keystone.export import Identity, Logins
 from moorage.keystone.external.web_server import WebServer
 from moorage.keystone.importing.ldap import LDAP_DRIVERS
 from moorage.render.ini import encode
-from moorage.runtime.manifests import Note
+from moorage.runtime.manifests.files import Note
 
 from . import identity_parts, oidc_conflicts, volume_parts
 from .current.deployment import Deployment

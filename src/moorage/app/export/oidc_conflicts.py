@@ -9,7 +9,7 @@ from moorage.keystone.export import Identity, OidcLogin
 from moorage.keystone.external.web_server import APACHE_FILE, METADATA_DIRECTORY, SECRETS_FILE
 from moorage.keystone.importing.oidc import audience_warning
 from moorage.keystone.importing.oidc_settings import DEFAULTS, OidcConfig, ProviderSettings
-from moorage.runtime.manifests import Note
+from moorage.runtime.manifests.files import Note
 
 from .current import files, oidc_metadata
 from .current.deployment import Deployment, Source

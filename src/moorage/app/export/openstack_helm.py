@@ -16,7 +16,7 @@ from moorage.cinder.export import VolumeBackend
 from moorage.core.meta import JsonObject
 from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import encode
-from moorage.runtime.manifests import Note
+from moorage.runtime.manifests.files import Note
 
 from . import conflicts, horizon_parts, identity_parts, volume_parts
 from .current.deployment import Deployment

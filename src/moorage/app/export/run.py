@@ -21,8 +21,8 @@ from moorage.keystone.offline import Documents
 from moorage.keystone.types.backend import KIND as IDENTITY_BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.openstack.offline import References, Skipped, namespaced_key
-from moorage.runtime.manifests import Note
-from moorage.runtime.offline import Finding
+from moorage.runtime.manifests.files import Note
+from moorage.runtime.manifests.offline import Finding
 
 from . import conflicts, kolla_ansible, openstack_ansible, openstack_helm, plain, precautions, rhoso
 from .current.read import read_deployment

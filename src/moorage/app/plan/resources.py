@@ -23,7 +23,7 @@ from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.parsing import text_at
 from moorage.runtime.reflector import version_of
 

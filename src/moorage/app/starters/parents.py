@@ -11,7 +11,7 @@ from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.openstack.releases import major_of_tag
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 from moorage.runtime.parsing import text_at
 
 

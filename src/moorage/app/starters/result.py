@@ -9,7 +9,7 @@ from typing import NamedTuple
 from moorage.app.lint import lint_manifests
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.printable import printable
-from moorage.runtime.manifests import parsed
+from moorage.runtime.manifests.files import parsed
 
 
 class Inspected(NamedTuple):

@@ -15,7 +15,7 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
-from moorage.runtime.manifests import Manifest
+from moorage.runtime.manifests.files import Manifest
 
 from .file import State
 

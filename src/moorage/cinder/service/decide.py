@@ -24,9 +24,9 @@ from moorage.openstack.jobs import JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.openstack.pods import API
 from moorage.runtime.children import Ensure, Project, Prune, Remove
+from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.parsing import text_at
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
-from moorage.runtime.pod_failures import with_rollout_causes
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 
 from . import adoption, decide_trials, invariants, manifests

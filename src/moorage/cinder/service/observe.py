@@ -43,8 +43,8 @@ from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWO
 from moorage.openstack.trial.decide import served_suffix, trial_suffix
 from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.failures.pod_failures import SERVING, job_name
 from moorage.runtime.parsing import text_at
-from moorage.runtime.pod_failures import SERVING, job_name
 from moorage.runtime.projection import rolled_out
 
 from . import connections, manifests, queues

@@ -14,7 +14,7 @@ from moorage.openstack.database import CONNECTION_SECRET
 from moorage.openstack.jobs import unfinished_jobs
 from moorage.openstack.kinds import POD, SECRET
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.workload_failures import workload_failures
+from moorage.runtime.failures.workload_failures import workload_failures
 
 from .pods import AUTHTOKEN_SECRET, TRANSPORT_SECRET
 

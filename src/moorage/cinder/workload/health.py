@@ -14,8 +14,8 @@ from moorage.core.meta import JsonObject, Key, is_terminating
 from moorage.http.errors import HttpError
 from moorage.kube.errors import Forbidden
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.failures.pod_failures import SERVING, has_container_error
 from moorage.runtime.parsing import text_at
-from moorage.runtime.pod_failures import SERVING, has_container_error
 from moorage.runtime.projection import replaced, rolled_out
 
 from .diagnosis import Diagnosis, PodReport

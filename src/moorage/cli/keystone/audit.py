@@ -80,10 +80,10 @@ def command(
 
     Example:  moorage keystone audit --os-cloud production
     """
-    from moorage.app.audit_files import default_directory, domain_sources, keystone_conf
     from moorage.app.export.current.read import read_deployment
-    from moorage.app.import_sources import domain_configs, read_sources
-    from moorage.app.keystone_import import check_names
+    from moorage.app.keystone.audit_files import default_directory, domain_sources, keystone_conf
+    from moorage.app.keystone.import_backends import check_names
+    from moorage.app.keystone.import_sources import domain_configs, read_sources
     from moorage.core.meta import Key
     from moorage.keystone.audit.api import Api
     from moorage.keystone.audit.checks import find_faults, find_verdicts
@@ -137,7 +137,7 @@ def _check_headers(api: Api, snapshot: Snapshot, progress: Callable[[str], None]
 
 
 def _write_manifests(api: Api, snapshot: Snapshot, key: Key, current: Deployment, folder: Path) -> None:
-    from moorage.app.audit_manifests import build_manifests
+    from moorage.app.keystone.audit_manifests import build_manifests
     from moorage.app.new_files import create_files
 
     files, notes = build_manifests(api, snapshot, key, current)

@@ -55,8 +55,8 @@ def command(
     Example:  moorage keystone credentials -n openstack --out ~/moorage-clouds.yaml
     """
     from moorage.app.credentials import CloudEntry, clouds_yaml, openrc, read_credentials
-    from moorage.app.device_login import DeviceOptions, device_entry, read_public_base
-    from moorage.app.explain_login import find_backend
+    from moorage.app.keystone.device_login import DeviceOptions, device_entry, read_public_base
+    from moorage.app.keystone.explain_login import find_backend
     from moorage.app.service_lookup import find_keystone
     from moorage.keystone.backend.holds.identity_gate import gate
 

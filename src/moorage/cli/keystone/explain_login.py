@@ -50,7 +50,7 @@ def command(
 
     Example:  moorage keystone explain-login alice -n openstack --project demo
     """
-    from moorage.app.explain_login import check_name, find_backend
+    from moorage.app.keystone.explain_login import check_name, find_backend
 
     for argument, value in (("USER", user), ("--project", project)):
         if value is not None:
@@ -77,7 +77,7 @@ def command(
 
 
 def _directory(target: Target, backend: KeystoneIdentityBackend, user: str, project: str) -> tuple[JsonObject, str]:
-    from moorage.app.explain_login import gather_facts
+    from moorage.app.keystone.explain_login import gather_facts
     from moorage.keystone.login.decide import explain
     from moorage.keystone.login.report import to_json, to_text
 
@@ -89,7 +89,7 @@ def _directory(target: Target, backend: KeystoneIdentityBackend, user: str, proj
 def _sign_on(
     target: Target, backend: KeystoneIdentityBackend, user: str, project: str, claims: str | None, cloud: str | None
 ) -> tuple[JsonObject, str]:
-    from moorage.app.explain_sign_on import Request, gather_facts
+    from moorage.app.keystone.explain_sign_on import Request, gather_facts
     from moorage.keystone.login.sign_on.decide import explain
     from moorage.keystone.login.sign_on.report import to_json, to_text
 

@@ -67,7 +67,7 @@ def command(
     Example:  moorage keystone import /etc/keystone/domains/keystone.corp.conf --out corp
     """
     from moorage.app.export.current.read import read_deployment
-    from moorage.app.keystone_import import ImportOptions, files_of, import_files, to_fill_in
+    from moorage.app.keystone.import_backends import ImportOptions, files_of, import_files, to_fill_in
     from moorage.app.new_files import create_files
     from moorage.keystone.importing.federation import Provider
 

@@ -16,7 +16,7 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.errors import Forbidden
 from moorage.kube.resources import DEPLOYMENTS, PODS
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pod_failures import job_name
+from moorage.runtime.failures.pod_failures import job_name
 
 from .observe_files import VOLUMES, mounted_secret, pod_secret
 

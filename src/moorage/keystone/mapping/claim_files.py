@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 from moorage.core.errors import InputError
-from moorage.runtime.manifests import text_of
+from moorage.runtime.manifests.files import text_of
 
 _SHAPE = "Give a JSON object of claims, or lines such as `preferred_username: alice`"
 _YAML_SYNTAX = re.compile(r"""^(---|\s*- |[^#\n]*?:[ \t]+["'\[{|>]|[^#\n]*:[ \t]*\n[ \t]+\S)""", re.MULTILINE)

@@ -23,8 +23,8 @@ from moorage.openstack.options import normalized
 from moorage.openstack.public_endpoint import NAME as PUBLIC_ENDPOINT
 from moorage.openstack.public_endpoint import public_endpoint_probe
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.parsing import text_at, value_at
-from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.probes import Probe
 
 from .conf import declared_options

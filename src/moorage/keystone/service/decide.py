@@ -29,8 +29,8 @@ from moorage.openstack.trial.connection import Unusable
 from moorage.openstack.trial.decide import TESTING
 from moorage.openstack.workloads import rollout_progress
 from moorage.runtime.children import Ensure, Prune, Remove
+from moorage.runtime.failures.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
-from moorage.runtime.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.projection import rolled_out
 
 from . import adoption, connections, invariants, old_pods

@@ -57,10 +57,10 @@ from moorage.openstack.trial.database import database_trial
 from moorage.openstack.trial.decide import Live, served_suffix, trial_suffix
 from moorage.openstack.workloads import common_egress_ports
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.failures.workload_failures import workload_failures
 from moorage.runtime.parsing import text_at
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
-from moorage.runtime.workload_failures import workload_failures
 from moorage.runtime.workload_http import WorkloadHttp
 
 from . import connections, metrics, old_pods

@@ -18,8 +18,8 @@ from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.trial.decide import REASONS as TRIAL_REASONS
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
+from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.pipeline import ready_condition, rule_conditions
-from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.spec import Event, Report
 
 from .backend_fault import backend_fault

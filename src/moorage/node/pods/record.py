@@ -15,7 +15,7 @@ from moorage.node.pods.container import Exit, Run, adopt, is_supervised, read_ex
 from moorage.node.pods.probes import Prober
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.status import CREATING, ContainerStatus
-from moorage.runtime.pod_failures import NODE_SHUTDOWN
+from moorage.runtime.failures.pod_failures import NODE_SHUTDOWN
 
 _MESSAGE_LIMIT = 4096
 _KEPT_RUNS = 2

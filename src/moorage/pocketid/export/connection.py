@@ -21,7 +21,7 @@ from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS, SERVICES
 from moorage.pocketid.lifecycle.client_factory import data_text, instance_info, key_source
 from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, Server, Unauthorized
-from moorage.runtime.manifests import text_of
+from moorage.runtime.manifests.files import text_of
 
 from .owners import instances_of
 

@@ -11,7 +11,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid import SYSTEM
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests.offline import lint
 from moorage.schema import Kind
 
 from .clients import client_draft

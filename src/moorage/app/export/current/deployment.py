@@ -9,7 +9,7 @@ from pathlib import Path, PurePath
 from typing import Final, NamedTuple
 
 from moorage.keystone.importing.oidc_settings import OidcConfig
-from moorage.runtime.manifests import Note, text_of
+from moorage.runtime.manifests.files import Note, text_of
 
 from .values import Value
 

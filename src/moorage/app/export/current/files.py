@@ -13,7 +13,7 @@ from moorage.core import yamltext
 from moorage.core.errors import InputError
 from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
 from moorage.keystone.importing import apache_file, conf_file, domain_config
-from moorage.runtime.manifests import Note, text_of
+from moorage.runtime.manifests.files import Note, text_of
 
 from .deployment import DOMAIN_FILE, Deployment, Section, Source
 from .values import Value

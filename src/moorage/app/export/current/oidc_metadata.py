@@ -11,7 +11,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.keystone.importing.oidc_settings import Metadata
 from moorage.keystone.importing.templates import is_template
-from moorage.runtime.manifests import Note
+from moorage.runtime.manifests.files import Note
 
 from . import files
 from .deployment import Deployment, Source

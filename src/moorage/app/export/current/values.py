@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.errors import InputError
-from moorage.runtime.manifests import Note
+from moorage.runtime.manifests.files import Note
 
 _UNRESOLVED: Final = re.compile(r"\{[{%]|^\$ANSIBLE_VAULT")
 

@@ -15,8 +15,8 @@ from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.jobs import JobReasons
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.runtime.children import Remove
+from moorage.runtime.failures.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
-from moorage.runtime.pod_failures import SERVING, with_rollout_causes
 
 from . import progress
 from .progress import CONTRACT, EXPAND, SCHEMA_JOBS, SYNC

@@ -22,7 +22,7 @@ from moorage.pocketid.lifecycle.client_factory import data_text
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.value_sources import read_by_pod, secret_of
 from moorage.runtime.children import Ensure, Remove
-from moorage.runtime.pod_failures import with_rollout_causes
+from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.projection import rolled_out
 
 from . import pods, render

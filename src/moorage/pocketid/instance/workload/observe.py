@@ -18,9 +18,9 @@ from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance
 from moorage.pocketid.types.value_sources import secret_of
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pod_failures import SERVING
+from moorage.runtime.failures.pod_failures import SERVING
+from moorage.runtime.failures.workload_failures import workload_failures
 from moorage.runtime.projection import rolled_out
-from moorage.runtime.workload_failures import workload_failures
 
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
 from .claims import controlled_claims

@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from moorage.app.data_lock import data_flag, prepare_data
-from moorage.app.machine_state import State, process_in
+from moorage.app.machine.data_lock import data_flag, prepare_data
+from moorage.app.machine.state import State, process_in
 
 LOG = "up.log"
 _POLL_INTERVAL = 0.05

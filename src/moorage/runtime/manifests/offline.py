@@ -14,7 +14,7 @@ from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import without_credentials
 from moorage.core.spelling import did_you_mean
-from moorage.runtime.manifests import Note
+from moorage.runtime.manifests.files import Note
 from moorage.runtime.overrides import override_warnings
 from moorage.schema import Admission, FieldError, Review
 from moorage.schema.structural import blocks_rules

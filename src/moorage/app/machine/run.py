@@ -16,17 +16,17 @@ import click
 
 from moorage import cinder, keystone
 from moorage.apiserver import Server
-from moorage.app.data_lock import lock_data
-from moorage.app.local_connection import local_connection
-from moorage.app.machine_state import State, in_state
-from moorage.app.remembered_options import (
+from moorage.app.machine.data_lock import lock_data
+from moorage.app.machine.local_connection import local_connection
+from moorage.app.machine.remembered_options import (
     earlier_options,
     remember_networks,
     remember_publications,
     remembered_networks,
     remembered_publications,
 )
-from moorage.app.systemd import notify_ready
+from moorage.app.machine.state import State, in_state
+from moorage.app.machine.systemd import notify_ready
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.cinder.backend import controller as cinder_backends
 from moorage.cinder.service import controller as cinder_service

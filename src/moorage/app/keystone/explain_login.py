@@ -9,6 +9,8 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Final, TypeVar
 
+from moorage.app.credentials import read_credentials
+from moorage.app.service_lookup import find_keystone
 from moorage.core.errors import InputError, MoorageError, RefusedError
 from moorage.core.invisible import has_controls
 from moorage.core.meta import JsonObject, Key
@@ -35,9 +37,6 @@ from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.clusters.proxy import ProxiedHttp
-
-from .credentials import read_credentials
-from .service_lookup import find_keystone
 
 _T = TypeVar("_T")
 _MAX_NAME: Final = 255

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from moorage.app.export.current.deployment import Deployment
-from moorage.app.import_sources import settings_in
-from moorage.app.keystone_import import admission_findings, files_of, to_fill_in
+from moorage.app.keystone.import_backends import admission_findings, files_of, to_fill_in
+from moorage.app.keystone.import_sources import settings_in
 from moorage.core.errors import InputError
 from moorage.core.meta import Key
 from moorage.core.unfilled import unfilled
@@ -16,7 +16,7 @@ from moorage.keystone.audit.api import Api
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.importing.host_files import DomainFile, HostFiles
 from moorage.keystone.importing.ldap import certificates_in
-from moorage.runtime.manifests import text_of
+from moorage.runtime.manifests.files import text_of
 
 
 class Manifests(NamedTuple):

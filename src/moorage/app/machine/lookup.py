@@ -6,7 +6,7 @@ import contextlib
 import os
 from pathlib import Path
 
-from moorage.app.data_lock import LOCK
+from moorage.app.machine.data_lock import LOCK
 from moorage.core.errors import InputError
 from moorage.kube.config import kubeconfig_paths, load_kubeconfig
 

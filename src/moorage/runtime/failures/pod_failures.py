@@ -10,8 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeAlias
 
 from moorage.core.meta import JsonObject, is_terminating
-
-from .log_lines import relevant_line
+from moorage.runtime.failures.log_lines import relevant_line
 
 Clean: TypeAlias = Callable[[str], str]
 """Shortens and redacts text that comes from the cluster or from a container."""

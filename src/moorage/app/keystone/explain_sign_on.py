@@ -9,6 +9,10 @@ from typing import Any
 
 import click
 
+from moorage.app.cluster import Target, with_client
+from moorage.app.keystone.device_login import read_public_base
+from moorage.app.keystone.explain_login import ask_keystone
+from moorage.app.keystone.login_claims import bearer_claims, pasted_claims, project_of
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 from moorage.keystone.backend.federation.sidecar import ENDPOINT_REQUIREMENT, base_of, federated, provider_name
@@ -24,11 +28,6 @@ from moorage.keystone.service.federation.claims_page import login_link
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import Oidc, Saml
 from moorage.openstack.identity.client import Identity
-
-from .cluster import Target, with_client
-from .device_login import read_public_base
-from .explain_login import ask_keystone
-from .login_claims import bearer_claims, pasted_claims, project_of
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,10 +12,16 @@ from typing import Final
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
 from moorage.kube.errors import Forbidden
 from moorage.kube.resources import CORE_EVENTS, PVCS
-
-from .context import ReconcileContext
-from .parsing import text_at, value_at
-from .pod_failures import SERVING, Clean, failure_messages, pod_condition, pod_failure, troubled_pods
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.failures.pod_failures import (
+    SERVING,
+    Clean,
+    failure_messages,
+    pod_condition,
+    pod_failure,
+    troubled_pods,
+)
+from moorage.runtime.parsing import text_at, value_at
 
 _CREATE_EVENTS: Final = ("FailedCreate",)
 _SETUP_EVENTS: Final = ("FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox")

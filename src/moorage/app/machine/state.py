@@ -14,7 +14,7 @@ import struct
 from collections.abc import Iterator
 from pathlib import Path
 
-from moorage.app.data_lock import LOCK
+from moorage.app.machine.data_lock import LOCK
 
 _FLOCK = struct.Struct("hhqqi4x")
 """Linux's `struct flock`: type, whence, start, length and PID."""

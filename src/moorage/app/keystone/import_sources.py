@@ -14,7 +14,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, load_all
 from moorage.keystone.importing import conf_file, domain_config, templates
-from moorage.runtime import manifests
+from moorage.runtime.manifests import files as manifests
 
 _JSON_START: Final = re.compile(r"\s*(\{|\[\s*[{\]])")
 _MANIFEST_START: Final = re.compile(r"((#.*|---\r?|\r?)\n)*(apiVersion|kind):")

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.core.yamltext import Unreadable, decode, load_all
-from moorage.runtime import gitops
+from moorage.runtime.manifests import gitops
 
 _SUFFIXES = (".yaml", ".yml", ".json")
 _RESOURCE_KEY = re.compile(r"\b(apiVersion|kind|metadata)\b", re.IGNORECASE)

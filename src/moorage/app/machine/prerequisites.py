@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
 
-from moorage.app.machine import IMAGES
+from moorage.app.machine.run import IMAGES
 from moorage.core.errors import ExternalError, MoorageError
 from moorage.linux import check_calls
 from moorage.node.images.recipe import LoadedRecipe, load

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from moorage.app.credentials import CloudEntry
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import Key
 from moorage.keystone.backend.federation.sidecar import provider_name
@@ -19,8 +20,6 @@ from moorage.keystone.types.federation import Oidc
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
-
-from .credentials import CloudEntry
 
 
 @dataclass(frozen=True, slots=True)

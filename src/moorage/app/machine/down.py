@@ -9,8 +9,8 @@ import signal
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorage.app.data_lock import LOCK, DataInUse, data_flag, lock_data
-from moorage.app.machine_state import State, process_in
+from moorage.app.machine.data_lock import LOCK, DataInUse, data_flag, lock_data
+from moorage.app.machine.state import State, process_in
 from moorage.core.errors import ExternalError, RefusedError
 from moorage.linux import pidfd_open, pidfd_send_signal
 from moorage.node.pods.orphans import live_runs, stop_orphans

@@ -15,8 +15,8 @@ from moorage.core.yamltext import Unreadable, load_all
 from moorage.keystone.mapping.rules import Schema, honors_domains, revokes_roles, version_for
 from moorage.keystone.mapping.schema import fault
 from moorage.keystone.types.backend import KIND
-from moorage.runtime import manifests
-from moorage.runtime.offline import lint
+from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests.offline import lint
 
 
 class KeystoneMapping(NamedTuple):

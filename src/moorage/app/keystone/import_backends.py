@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.app.export.current.deployment import Deployment, Source
-from moorage.app.import_sources import read_sources, settings_in
+from moorage.app.keystone.import_sources import read_sources, settings_in
+from moorage.app.keystone.mapping import mapping_in
 from moorage.app.lint import lint_manifests
-from moorage.app.mapping import mapping_in
 from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import Key
@@ -19,8 +19,8 @@ from moorage.core.yamlwrite import dump_all
 from moorage.keystone.importing import federation, ldap, oidc, templates
 from moorage.keystone.importing.conf_file import Settings
 from moorage.keystone.importing.result import Imported, resource_name
-from moorage.runtime import manifests
-from moorage.runtime.offline import Finding
+from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests.offline import Finding
 
 _STAND_IN: Final = "unfilled.example.org"
 

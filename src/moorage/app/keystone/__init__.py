@@ -1,0 +1,1 @@
+"""The logic behind Keystone's commands."""

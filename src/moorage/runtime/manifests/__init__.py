@@ -1,0 +1,1 @@
+"""Read and check manifest files, without a cluster."""
