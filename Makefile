@@ -52,10 +52,10 @@ DEMO_PACKAGES_workload := $(PODS)
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready  ## run a demo from scratch (DEMO=active-directory, DEMO=sign-on, DEMO=adoption, DEMO=cloud, DEMO=workload, EXISTING=1, CINDER=1, DELEGATION=1, GLANCE=1, HEAT=1, HORIZON=1, FEDERATION=1 or POCKETID=1; KEEP=1, VERBOSE=1)
+demo: .venv/.ready  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1)
 	@$(APT) $(DEMO_PACKAGES_$(DEMO))
 ifneq ($(filter $(DEMO),active-directory adoption cloud existing federation glance heat horizon pocketid sign-on workload),)
-	@$(PY) tools/demo_$(subst -,_,$(DEMO)).py
+	@$(PY) demos/$(subst -,_,$(DEMO)).py
 else
 	@.venv/bin/moorage demo $(DEMO) $(if $(KEEP),--keep) $(if $(VERBOSE),--verbose)
 endif

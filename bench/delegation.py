@@ -24,9 +24,9 @@ import psutil
 import uvloop
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
-from tests.delegation.cloud import Cloud, User, running_cloud
 from tests.delegation.harness import Service, configure
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
+from tests.real.delegation.cloud import Cloud, User, running_cloud
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 from tests.real.process import Command, running

@@ -18,8 +18,8 @@ import requests
 import uvloop
 import webob
 from keystonemiddleware import auth_token
-from tests.delegation.cloud import Cloud, running_cloud
 from tests.delegation.integrations.wsgi import protect
+from tests.real.delegation.cloud import Cloud, running_cloud
 
 from bench.delegation import compare, local_rate, rate, service_process
 from bench.plan import Plan

@@ -6,8 +6,8 @@ one engine worker, Keystone has its default bcrypt cost, and Glance validates ev
 
 import time
 
-from tests.delegation.cloud import running_cloud
-from tests.delegation.heat_deployment import HeatDeployment, Stack
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.heat_deployment import HeatDeployment, Stack
 
 from bench.plan import Plan
 from bench.table import Row, paired, spread

@@ -26,11 +26,11 @@ from unittest.mock import patch
 
 import psutil
 import uvloop
-from tests.delegation.cloud import Cloud, running_cloud
 from tests.delegation.harness import Service
 from tests.delegation.integrations.wsgi import protect
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness
+from tests.real.delegation.cloud import Cloud, running_cloud
 
 from bench import commits
 from bench.delegation import Call, Measurement, rate, service_process

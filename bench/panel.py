@@ -8,10 +8,10 @@ import time
 import uuid
 
 from aiohttp.test_utils import RawTestServer
-from tests.delegation.cloud import Cloud, running_cloud
 from tests.delegation.harness import RecordingProxy, Service, running_service
 from tests.delegation.horizon.panel import Panel, horizon_with_panel
 from tests.real.chromium import chromium, profile
+from tests.real.delegation.cloud import Cloud, running_cloud
 from tests.real.keystone import PASSWORD
 
 from bench.plan import Plan

@@ -17,10 +17,10 @@ from typing import Any
 import aiohttp
 import uvloop
 import yaml
-from tests.delegation.cloud import Cloud, running_cloud
 from tests.delegation.harness import Service
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness
+from tests.real.delegation.cloud import Cloud, running_cloud
 from tests.real.keystone import PASSWORD
 from tests.real.process import Command, running
 

@@ -6,8 +6,8 @@ from contextlib import AsyncExitStack
 import aiohttp
 import pytest
 from aiohttp.test_utils import RawTestServer
-from tests.delegation.cloud import running_cloud
 from tests.delegation.harness import RecordingProxy, running_service
+from tests.real.delegation.cloud import running_cloud
 
 
 @pytest.fixture(scope="session")

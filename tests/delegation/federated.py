@@ -5,7 +5,7 @@ import uuid
 from contextlib import closing
 
 import requests
-from tests.delegation.cloud import User
+from tests.real.delegation.cloud import User
 from tests.real.keystone import PASSWORD
 
 TTL_MINUTES = 720

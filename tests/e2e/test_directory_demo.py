@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-DEMO = Path(__file__).parents[2] / "tools" / "demo_active_directory.py"
+DEMO = Path(__file__).parents[2] / "demos" / "active_directory.py"
 
 
 @pytest.mark.e2e

@@ -6,8 +6,8 @@ from asyncio import to_thread
 import pytest
 import requests
 from tests.delegation.catalogs import assert_catalogs_match_keystones, delegated_catalog
-from tests.delegation.cloud import running_cloud
 from tests.delegation.harness import running_service
+from tests.real.delegation.cloud import running_cloud
 
 from moorage.delegation.server import check
 

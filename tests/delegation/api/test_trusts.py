@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 
 import pytest
 from aiohttp import web
-from tests.delegation.cloud import SYSTEM
 from tests.delegation.harness import HEAT
 from tests.delegation.trusts import AODH, as_grant, as_trust_id, running_with_trusts
+from tests.real.delegation.cloud import SYSTEM
 from tests.real.keystone import PASSWORD
 
 from moorage.delegation.models import utcnow

@@ -5,7 +5,7 @@ import random
 import pytest
 import requests
 from joserfc import jwt
-from tests.delegation.cloud import SYSTEM
+from tests.real.delegation.cloud import SYSTEM
 
 from moorage.delegation.maintenance import maintain
 

@@ -3,7 +3,7 @@
 from contextlib import contextmanager
 
 import pytest
-from tests.delegation.cloud import User
+from tests.real.delegation.cloud import User
 from tests.real.directory import CORP, CORP_DOMAIN_CONF, corp
 from tests.real.keystone import PASSWORD
 from tests.real.process import poll

@@ -3,8 +3,8 @@
 import asyncio
 
 import pytest
-from tests.delegation.cloud import running_cloud
 from tests.delegation.harness import running_service
+from tests.real.delegation.cloud import running_cloud
 
 pytestmark = pytest.mark.acceptance
 

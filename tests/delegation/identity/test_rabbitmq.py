@@ -8,8 +8,8 @@ import aio_pika
 import pytest
 import structlog
 from structlog.testing import LogCapture
-from tests.delegation.cloud import running_cloud
 from tests.delegation.harness import running_service
+from tests.real.delegation.cloud import running_cloud
 from tests.real.process import poll
 from tests.real.rabbitmq import rabbitmq
 

@@ -14,10 +14,10 @@ from threading import Thread
 import pytest
 import requests
 from keystonemiddleware import auth_token
-from tests.delegation.cloud import running_cloud
 from tests.delegation.harness import configure, spiffe_id
 from tests.delegation.integrations.wsgi import protect
 from tests.real.aodh_mistral import Aodh, Mistral
+from tests.real.delegation.cloud import running_cloud
 from tests.real.glance import glance
 from tests.real.keystone import PASSWORD
 from tests.real.mariadb import mariadb

@@ -25,7 +25,7 @@ from tests.real.process import Command, running
             marks=pytest.mark.acceptance,
         ),
         pytest.param(
-            [str(ROOT / "tools/demo_glance.py")], "glance.md", "Try it in a demo\n", ("Heat", "from-heat"), id="glance"
+            [str(ROOT / "demos/glance.py")], "glance.md", "Try it in a demo\n", ("Heat", "from-heat"), id="glance"
         ),
     ],
 )

@@ -16,9 +16,9 @@ from pathlib import Path
 
 import pytest
 import requests
-from tests.delegation.cloud import KEYSTONE_CONF, Cloud
 from tests.delegation.harness import spiffe_id
 from tests.real import glance as real_glance
+from tests.real.delegation.cloud import KEYSTONE_CONF, Cloud
 from tests.real.environments import ROOT, UV, install_moorage_auth, run
 from tests.real.keystone import PASSWORD, keystone
 from tests.real.ports import free_port

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 import requests
-from tests.delegation.cloud import running_cloud
-from tests.delegation.heat_deployment import HeatDeployment, Stack
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.heat_deployment import HeatDeployment, Stack
 from tests.real.process import poll
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]

@@ -13,7 +13,7 @@ from tests.real.process import Command, running
 @pytest.mark.timeout(900)
 def test_the_demo_passes(tmp_path):
     variables = {name: value for name, value in os.environ.items() if name != "KEEP"}
-    with running(Command("demo", [sys.executable, str(ROOT / "tools/demo_heat.py")], tmp_path, variables)) as demo:
+    with running(Command("demo", [sys.executable, str(ROOT / "demos/heat.py")], tmp_path, variables)) as demo:
         demo.stop_limit = 120
         assert demo.child.wait(800) == 0, demo.tail(60)
     output = demo.log.read_text()

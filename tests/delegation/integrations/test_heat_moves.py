@@ -4,9 +4,9 @@ import json
 
 import pytest
 import yaml
-from tests.delegation.cloud import running_cloud
-from tests.delegation.heat_deployment import HeatDeployment, Stack
 from tests.real.database import NAME
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.heat_deployment import HeatDeployment, Stack
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
 TRUST = (1, 0)

@@ -1,8 +1,8 @@
 """The engine patch accepts whole series of Heat, and each of its wrappers works on the older ones."""
 
 import pytest
-from tests.delegation.cloud import running_cloud
-from tests.delegation.heat_deployment import HeatDeployment, Stack
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.heat_deployment import HeatDeployment, Stack
 from tests.real.heat import LOCK, OLDER_LOCKS
 
 from moorage_auth.heat.releases import SERIES, Unsupported, check_methods, check_series

@@ -3,9 +3,9 @@
 import os
 
 import pytest
-from tests.delegation.cloud import running_cloud
-from tests.delegation.deployment import HEAT
-from tests.delegation.heat_deployment import HeatDeployment
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.deployment import HEAT
+from tests.real.delegation.heat_deployment import HeatDeployment
 from tests.real.process import poll
 from tests.real.spire import spire
 

@@ -13,7 +13,7 @@ from tests.real.process import Command, running
 @pytest.mark.acceptance
 @pytest.mark.timeout(900)
 def test_the_demo_and_its_suggested_commands(tmp_path):
-    argv = [sys.executable, str(ROOT / "tools/demo_workload.py")]
+    argv = [sys.executable, str(ROOT / "demos/workload.py")]
     with running(Command("demo", argv, tmp_path, os.environ | {"KEEP": "1"})) as demo:
         demo.stop_limit = 120
         demo.wait_until(lambda: "Ctrl-C" in demo.tail(1), limit=800)

@@ -1,8 +1,8 @@
 """Runs each test beside the Keystone of each supported release, oldest first."""
 
 import pytest
-from tests.delegation.cloud import running_cloud
 from tests.delegation.releases.hosts import RELEASES
+from tests.real.delegation.cloud import running_cloud
 
 
 @pytest.fixture(scope="session", params=RELEASES, ids=str)

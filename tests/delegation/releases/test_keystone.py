@@ -2,10 +2,10 @@
 
 import pytest
 from tests.delegation.catalogs import assert_catalogs_match_keystones
-from tests.delegation.cloud import User, running_cloud
 from tests.delegation.federated import FederatedUser
 from tests.delegation.harness import HEAT, running_service
 from tests.delegation.subjects import assert_concurrent_reads_agree, varied_subjects
+from tests.real.delegation.cloud import User, running_cloud
 from tests.real.directory import CORP_DOMAIN_CONF, corp
 
 from moorage.delegation.server import check

@@ -4,9 +4,9 @@ import json
 from contextlib import contextmanager
 
 import requests
-from tests.delegation.deployment import Deployment
 from tests.real.cloud import services
 from tests.real.cloud.settings import CATALOG, SERVICES
+from tests.real.delegation.deployment import Deployment
 from tests.real.glance import OpenStackClient
 
 from .stacks import wait_for

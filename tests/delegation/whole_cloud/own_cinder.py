@@ -3,8 +3,8 @@
 import json
 from contextlib import ExitStack, contextmanager
 
-from tests.delegation.deployment import BIN
 from tests.real import database, environments, rabbitmq
+from tests.real.delegation.deployment import BIN
 from tests.real.keystone import PASSWORD
 
 from moorage.demo.servers.ceph import ceph

@@ -3,8 +3,8 @@
 import json
 
 import pytest
-from tests.delegation.cloud import running_cloud
 from tests.delegation.whole_cloud.deployment import WholeCloud
+from tests.real.delegation.cloud import running_cloud
 from tests.real.process import poll
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]

@@ -7,11 +7,11 @@ from contextlib import contextmanager
 
 import grpc
 import pytest
-from tests.delegation.cloud import running_cloud
 from tests.delegation.whole_cloud.cinder_csi import csi_controller, failed_start
 from tests.delegation.whole_cloud.workloads import AGENT, ClientError, Workload, WorkloadCloud, gophercloud
 from tests.delegation.workloads.existing_conf import convert
 from tests.real.certificates import signing_pair
+from tests.real.delegation.cloud import running_cloud
 from tests.real.keystone import PASSWORD
 from tests.real.kubernetes import kubernetes
 from tests.real.process import Command, running

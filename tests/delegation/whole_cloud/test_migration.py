@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 import pytest
 import requests
-from tests.delegation.cloud import running_cloud
 from tests.delegation.whole_cloud.deployment import WholeCloud, reconfigured
 from tests.delegation.whole_cloud.own_cinder import own_cinder
 from tests.delegation.whole_cloud.stacks import Stack
+from tests.real.delegation.cloud import running_cloud
 from tests.real.environments import ROOT
 
 from moorage.delegation.clients.models import SERVICE_GRANT

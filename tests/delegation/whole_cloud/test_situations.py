@@ -10,11 +10,11 @@ from dataclasses import replace
 
 import pytest
 import requests
-from tests.delegation.cloud import running_cloud
 from tests.delegation.federated import FederatedUser, trust_works
 from tests.delegation.whole_cloud.deployment import WholeCloud, reconfigured
 from tests.delegation.whole_cloud.stacks import Stack
 from tests.real.cloud.services import merge
+from tests.real.delegation.cloud import running_cloud
 from tests.real.ports import children
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]

@@ -7,8 +7,8 @@ import time
 from contextlib import contextmanager
 from datetime import datetime
 
-from tests.delegation.deployment import BIN
 from tests.real.cloud.services import merge
+from tests.real.delegation.deployment import BIN
 from tests.real.environments import ROOT
 from tests.real.etcd import built
 from tests.real.kubectl import MATCHING

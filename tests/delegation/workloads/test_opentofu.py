@@ -12,11 +12,11 @@ from subprocess import Popen
 import pytest
 import requests
 from tests.agent.harness import COMMAND as AGENT
-from tests.delegation.cloud import running_cloud
-from tests.delegation.deployment import BIN
 from tests.delegation.harness import configure
 from tests.delegation.workloads.harness import CEILING, Issuer
 from tests.real.certificates import Authority
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.deployment import BIN
 from tests.real.environments import install_moorage_auth
 from tests.real.etcd import built
 from tests.real.glance import environment, glance

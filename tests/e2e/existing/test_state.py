@@ -3,10 +3,10 @@
 import re
 
 import pytest
+from demos.cloud_in_use import CloudCommands, users_logging_in
 from tests.real.cloud_in_use import USER_FILTER, cloud_in_use, cloud_objects
 from tests.real.directory import CORP_PASSWORD
 from tests.real.existing_cloud import CLOUD
-from tools.demo_cloud_in_use import CloudCommands, users_logging_in
 
 from moorage.app.state.file import read_state
 from moorage.keystone.types.backend import ADOPT_CONFIG, RECLAIM

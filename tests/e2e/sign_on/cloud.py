@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 import requests
 import yaml
+from demos.steps import Commands
 from tests.e2e.example import QUICK
 from tests.e2e.federation.browser import Browser
 from tests.e2e.federation.federated_keystone import DASHBOARD, REDIRECT, websso
@@ -16,7 +17,6 @@ from tests.real import glance
 from tests.real.certificates import Authority
 from tests.real.gateway import gateway
 from tests.real.ports import free_port
-from tools.demo_steps import Commands
 
 from moorage.demo.runner import MOORAGE
 

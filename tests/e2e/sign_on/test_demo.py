@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-DEMO = Path(__file__).parents[3] / "tools" / "demo_sign_on.py"
+DEMO = Path(__file__).parents[3] / "demos" / "sign_on.py"
 
 
 @pytest.mark.e2e

@@ -4,11 +4,11 @@ from types import SimpleNamespace
 
 import pytest
 import requests
-from tests.delegation.cloud import Cloud
 from tests.delegation.releases.hosts import RELEASES
 from tests.keystone.audit.fake_keystone import MAPPINGS, PROVIDERS, rule
 from tests.keystone.audit.running import PROJECT, SYSTEM, fill_in_and_lint, findings, gaps, login, report, run
 from tests.real.certificates import Authority
+from tests.real.delegation.cloud import Cloud
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 from tests.real.existing_cloud import CLOUD, existing_cloud
 from tests.real.keystone import PASSWORD, keystone

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 import requests
-from tests.delegation.cloud import Cloud
 from tests.delegation.releases.hosts import RELEASES
 from tests.keystone.backend.probe_targets import silent_server
 from tests.keystone.external.harness import harness
+from tests.real.delegation.cloud import Cloud
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 from tests.real.keystone import PASSWORD, keystone
 

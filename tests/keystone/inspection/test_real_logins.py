@@ -8,11 +8,11 @@ import pytest
 import requests
 import yaml
 from tests.cli.runner import run_moorage
-from tests.delegation.cloud import Cloud
 from tests.delegation.releases.hosts import RELEASES
 from tests.keystone.external.harness import BACKENDS, PROBE_AT, harness
 from tests.real import keystone
 from tests.real.corporate import BIND_USER, GROUP, INNER_GROUP, PASSWORD
+from tests.real.delegation.cloud import Cloud
 from tests.real.dirsrv import dirsrv
 from tests.real.samba import Samba, samba
 

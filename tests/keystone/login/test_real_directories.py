@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 import requests
-from tests.delegation.cloud import Cloud
 from tests.keystone.external.harness import Harness, harness
 from tests.keystone.login.harness import explain_login, explained, problems
 from tests.real import keystone
 from tests.real.corporate import BIND_USER, GROUP, MAIL_DOMAIN, PASSWORD, CorporateDirectory
+from tests.real.delegation.cloud import Cloud
 from tests.real.dirsrv import dirsrv, read_access_except
 from tests.real.samba import Samba, samba
 

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import ldap3
 import pytest
-from tests.delegation.cloud import Cloud, User, running_cloud
 from tests.delegation.federated import FederatedUser
 from tests.delegation.harness import running_service
 from tests.delegation.releases.hosts import RELEASES
@@ -18,6 +17,7 @@ from tests.keystone.audit.running import PROJECT, SYSTEM, environment, login
 from tests.keystone.offboarding.logins import Logins, ec2_key, is_valid, logs_in, password, s3_works, trust_scope
 from tests.keystone.offboarding.running import report, run, states
 from tests.real import glance
+from tests.real.delegation.cloud import Cloud, User, running_cloud
 from tests.real.directory import CORP, CORP_DOMAIN_CONF, Directory, corp
 from tests.real.keystone import PASSWORD
 from tests.real.process import poll

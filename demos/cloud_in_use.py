@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import yaml
 from tests.real.cloud_in_use import CloudInUse
 from tests.real.existing_cloud import CLOUD, ExistingCloud
-from tools.demo_steps import Commands, expect, log
 
+from demos.steps import Commands, expect, log
 from moorage.apiserver.patch import merge_patch
 from moorage.core.meta import JsonObject
 

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.delegation.deployment import HEAT, Deployment
+from tests.real.delegation.deployment import HEAT, Deployment
 
 from moorage.demo.console import Console
 from moorage.demo.runner import MOORAGE, exports

@@ -12,11 +12,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from tests.delegation.cloud import running_cloud
 from tests.delegation.whole_cloud.deployment import WholeCloud
 from tests.delegation.whole_cloud.stacks import Stack
 from tests.real.cloud import services
-from tools.demo_steps import expect, keep_running, log, run_demo
+from tests.real.delegation.cloud import running_cloud
+
+from demos.steps import expect, keep_running, log, run_demo
 
 
 def show(output: str) -> None:

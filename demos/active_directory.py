@@ -21,8 +21,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from tests.real.corporate import GROUP, INNER_GROUP, PASSWORD, CorporateDirectory
 from tests.real.dirsrv import dirsrv
 from tests.real.samba import samba
-from tools.demo_steps import Commands, expect, log, run_demo
 
+from demos.steps import Commands, expect, log, run_demo
 from moorage.core.meta import JsonObject
 
 DIRECTORIES = {"samba": ("Samba as an Active Directory", samba), "389": ("389 Directory Server", dirsrv)}

@@ -23,13 +23,14 @@ from moorage.demo.runner import run_until_signal
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))
 
-from tests.delegation.cloud import Cloud, User, running_cloud  # noqa: E402
 from tests.delegation.harness import Service, running_service  # noqa: E402
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel  # noqa: E402
 from tests.real import horizon  # noqa: E402
 from tests.real.chromium import chromium, profile  # noqa: E402
+from tests.real.delegation.cloud import Cloud, User, running_cloud  # noqa: E402
 from tests.real.directory import slapd  # noqa: E402
-from tools.demo_steps import expect, log, screenshot_folder  # noqa: E402
+
+from demos.steps import expect, log, screenshot_folder  # noqa: E402
 
 EXAMPLE = ROOT / "examples/keystone-ldap"
 DOMAIN, USER = "planetexpress", "fry"

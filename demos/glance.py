@@ -19,10 +19,11 @@ from moorage_auth.plugins import OnBehalfOf, ServiceGrant
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from tests.delegation.cloud import running_cloud
-from tests.delegation.deployment import HEAT, Deployment
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.deployment import HEAT, Deployment
 from tests.real.glance import OpenStackClient
-from tools.demo_steps import expect, keep_running, log, run_demo, show_audit_trail
+
+from demos.steps import expect, keep_running, log, run_demo, show_audit_trail
 
 
 class Demo(Deployment):

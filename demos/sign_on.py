@@ -18,8 +18,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from tests.e2e.federation.browser import Browser, Page
 from tests.e2e.sign_on.cloud import PROJECT, SignOnCloud, sign_on_cloud
 from tests.real.providers.oidc_provider import PUBLIC_CLIENT, SECRET, OidcProvider, oidc_provider
-from tools.demo_steps import expect, log, run_demo
 
+from demos.steps import expect, log, run_demo
 from moorage.core.meta import JsonObject
 
 BACKEND = "acme"

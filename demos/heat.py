@@ -14,10 +14,11 @@ import requests
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from tests.delegation.cloud import running_cloud
-from tests.delegation.heat_deployment import HeatDeployment, Stack
 from tests.real import glance, heat
-from tools.demo_steps import expect, keep_running, log, run_demo, show_audit_trail
+from tests.real.delegation.cloud import running_cloud
+from tests.real.delegation.heat_deployment import HeatDeployment, Stack
+
+from demos.steps import expect, keep_running, log, run_demo, show_audit_trail
 
 OPENSTACK = "openstack --os-cloud alice"
 

@@ -18,15 +18,16 @@ import requests
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from tests.delegation.cloud import Cloud, User, running_cloud
-from tests.delegation.deployment import BIN, Deployment
+from tests.real.delegation.cloud import Cloud, User, running_cloud
+from tests.real.delegation.deployment import BIN, Deployment
 from tests.real.glance import OpenStackClient, environment, glance
 from tests.real.kubectl import MATCHING
 from tests.real.kubernetes import kubernetes
 from tests.real.process import Command, poll, running
 from tests.real.service_accounts import ServiceAccount
 from tools import conformance
-from tools.demo_steps import expect, keep_running, log, run_demo
+
+from demos.steps import expect, keep_running, log, run_demo
 
 WORKLOAD = "publisher"
 IMAGE = bytes(range(256)) * 4096

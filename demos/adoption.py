@@ -17,9 +17,9 @@ from tests.real.cloud_in_use import CLIENT_ID, ENDPOINTS, ISSUER, USER_FILTER, c
 from tests.real.directory import CORP_PASSWORD
 from tests.real.existing_cloud import CLOUD
 from tests.real.process import poll
-from tools.demo_cloud_in_use import CloudCommands, users_logging_in
-from tools.demo_steps import expect, log, run_demo
 
+from demos.cloud_in_use import CloudCommands, users_logging_in
+from demos.steps import expect, log, run_demo
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
 
 BACKEND = "KeystoneIdentityBackend/corp -n openstack"

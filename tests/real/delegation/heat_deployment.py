@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import requests
-from tests.delegation.cloud import Cloud, User
-from tests.delegation.deployment import Deployment
 from tests.real import heat
+from tests.real.delegation.cloud import Cloud, User
+from tests.real.delegation.deployment import Deployment
 from tests.real.glance import OpenStackClient
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port

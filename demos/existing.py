@@ -16,9 +16,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from tests.real.cloud_in_use import GROUP, USER_FILTER, cloud_in_use, cloud_objects
 from tests.real.existing_cloud import CLOUD
-from tools.demo_cloud_in_use import CloudCommands, users_logging_in
-from tools.demo_steps import expect, log, run_demo
 
+from demos.cloud_in_use import CloudCommands, users_logging_in
+from demos.steps import expect, log, run_demo
 from moorage.keystone.types.backend import ADOPT
 
 OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --out files"

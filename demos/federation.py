@@ -42,7 +42,8 @@ from tests.real.certificates import Authority  # noqa: E402
 from tests.real.chromium import chromium, fill_in, profile, send  # noqa: E402
 from tests.real.gateway import gateway  # noqa: E402
 from tests.real.keycloak import Keycloak, keycloak, oidc_client, realm, saml_client, users  # noqa: E402
-from tools.demo_steps import screenshot_folder  # noqa: E402
+
+from demos.steps import screenshot_folder  # noqa: E402
 
 CONSOLE = Console(verbose=True)
 log = CONSOLE.log

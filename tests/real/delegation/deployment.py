@@ -13,7 +13,7 @@ from pathlib import Path
 
 import requests
 import yaml
-from tests.delegation.cloud import Cloud, User
+from tests.real.delegation.cloud import Cloud, User
 from tests.real.glance import OpenStackClient, glance
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port

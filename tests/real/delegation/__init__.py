@@ -1,0 +1,1 @@
+"""Real clouds with the delegation service, which tests, demos and benchmarks share."""
