@@ -7,7 +7,7 @@ from functools import reduce
 from typing import Any, Final
 
 from moorage.app.cluster import FIELD_MANAGER
-from moorage.core.meta import JsonObject, ResourceType, key_of
+from moorage.core.meta import JsonObject, ResourceType, annotations_of, key_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict
 from moorage.runtime.field_ownership import union
@@ -89,7 +89,7 @@ def _release_emptied(fields: JsonObject, desired: JsonObject) -> JsonObject:
 
 def _last_applied(live: JsonObject) -> Any:
     try:
-        return json.loads((live["metadata"].get("annotations") or {}).get(LAST_APPLIED, "{}"))
+        return json.loads(annotations_of(live).get(LAST_APPLIED, "{}"))
     except ValueError:
         return {}
 

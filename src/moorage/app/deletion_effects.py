@@ -7,7 +7,7 @@ from itertools import product
 from typing import Final
 
 from moorage.app.cluster import label_of, moorage_kinds
-from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of
+from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of, text_at, value_at
 from moorage.keystone.backend.adoption.preview import declared_deletion_effects, deletion_effects
 from moorage.keystone.service.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
@@ -24,7 +24,6 @@ from moorage.kube.resources import (
     STATEFUL_SETS,
 )
 from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
-from moorage.runtime.parsing import text_at, value_at
 
 _BY_POLICY: Final = {
     "PocketIDOIDCClient": "the client and its secrets in Pocket-ID",

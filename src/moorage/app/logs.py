@@ -13,12 +13,11 @@ from moorage.app.tree import read_tree
 from moorage.app.waiting import objects, retrying
 from moorage.core import selectors
 from moorage.core.errors import InputError, RefusedError
-from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of, status_of, text_at
 from moorage.keystone.backend.reference import is_external
 from moorage.kube.client import Client
 from moorage.kube.errors import ApiError, ConnectionFailed, Forbidden
 from moorage.kube.resources import DEPLOYMENTS, JOBS, PODS, STATEFUL_SETS
-from moorage.runtime.parsing import text_at
 
 _WITH_SELECTOR: Final = (DEPLOYMENTS, STATEFUL_SETS, JOBS)
 _WITH_PODS: Final = ("Keystone", "Cinder", "CinderBackend", "PocketIDInstance")
@@ -184,7 +183,7 @@ def _all_containers(pod: JsonObject) -> list[JsonObject]:
 
 def _containers(pod: JsonObject, only: str | None) -> Iterator[Source]:
     """Yield the named container, or all except the init containers that have succeeded."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     init = {item["name"]: item for item in status.get("initContainerStatuses") or ()}
     statuses = init | {item["name"]: item for item in status.get("containerStatuses") or ()}
     for name in (item["name"] for item in _all_containers(pod)):

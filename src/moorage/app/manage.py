@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from moorage.core.errors import ExternalError, MoorageError, RefusedError
 from moorage.core.expansion import literal
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CORE_EVENTS, DEPLOYMENTS, JOBS, PODS
@@ -116,13 +116,13 @@ async def _started_pod(client: Client, job: Key, timeout: float) -> Key:
 
 
 def _state(pod: JsonObject) -> JsonObject:
-    statuses = (pod.get("status") or {}).get("containerStatuses") or [{}]
+    statuses = status_of(pod).get("containerStatuses") or [{}]
     return statuses[0].get("state") or {}
 
 
 def _raise_if_failed(pod: JsonObject) -> None:
     """Report a pod that failed without an exit code of the command, such as when the database is unreachable."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     if status.get("phase") != "Failed":
         return
     ends = [(item.get("state") or {}).get("terminated") or {} for item in status.get("initContainerStatuses") or ()]

@@ -7,13 +7,12 @@ from typing import Any, Literal, NamedTuple
 
 from moorage.app.systems import ADMISSIONS, KINDS
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject, ResourceType, key_of
+from moorage.core.meta import JsonObject, ResourceType, key_of, status_of, text_at, value_at
 from moorage.keystone.types.backend import ADOPT
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.kube.resources import CRDS
 from moorage.runtime.manifests.offline import lint
-from moorage.runtime.parsing import text_at, value_at
 from moorage.schema import Kind
 
 
@@ -101,7 +100,7 @@ def _unhandled(crd: JsonObject, objects: Sequence[JsonObject]) -> Iterator[Findi
 
 def _definition_findings(crd: JsonObject, kind: Kind[Any]) -> Iterator[Finding]:
     spec = crd["spec"]
-    stored = (crd.get("status") or {}).get("storedVersions") or ()
+    stored = status_of(crd).get("storedVersions") or ()
     for index, version in enumerate(spec["versions"]):
         name = version["name"]
         path = f"spec.versions[{index}]"

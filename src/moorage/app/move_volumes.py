@@ -11,11 +11,10 @@ from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload import names, pods
 from moorage.core.errors import ExternalError, InputError, RefusedError
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, text_at, value_at
 from moorage.core.printable import printable
 from moorage.kube.client import Client
 from moorage.kube.resources import DEPLOYMENTS
-from moorage.runtime.parsing import text_at, value_at
 from moorage.schema.model import Model
 
 from .manage import derived_job, run_job

@@ -12,7 +12,7 @@ from moorage.core import conditions
 from moorage.core.edits import HeldChange, held_change_of
 from moorage.core.errors import InputError
 from moorage.core.health import Health, health_of
-from moorage.core.meta import JsonObject, key_of
+from moorage.core.meta import JsonObject, key_of, status_of
 from moorage.core.pause import PAUSED
 from moorage.core.pending_edits import pending_notice, without_notice
 
@@ -66,7 +66,7 @@ _LEASE_TIMEOUT = timedelta(minutes=2)
 
 def state_of(obj: JsonObject) -> State:
     """Summarize an object. The reason and message are those of the first failing condition."""
-    status = obj.get("status") or {}
+    status = status_of(obj)
     found = conditions.from_wire(status.get("conditions"))
     ready = conditions.find(found, "Ready")
     current = status.get("observedGeneration", 0) >= obj["metadata"].get("generation", 0)
@@ -115,7 +115,7 @@ def state_of(obj: JsonObject) -> State:
 
 def with_rollout_condition(deployment: JsonObject) -> JsonObject:
     """Give a Deployment one condition, Ready, which is True once only updated and available pods are left."""
-    status = deployment.get("status") or {}
+    status = status_of(deployment)
     desired = deployment["spec"].get("replicas", 1)
     updated, available, total = (status.get(name, 0) for name in ("updatedReplicas", "availableReplicas", "replicas"))
     done = updated == available == total == desired

@@ -10,7 +10,7 @@ from moorage.app.status import explanation, state_of
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.workload.names import backend_label, bounded
-from moorage.core.meta import JsonObject, Key, key_of, owners_of
+from moorage.core.meta import JsonObject, Key, key_of, owners_of, status_of, text_at, value_at
 from moorage.core.redaction import without_credentials
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, is_external, keystone_key
 from moorage.keystone.service.retention import keystones_named_by, retention_of
@@ -19,7 +19,6 @@ from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
 from moorage.pocketid.export.owners import resources_of
-from moorage.runtime.parsing import text_at, value_at
 
 
 async def read_tree(client: Client, resource: Any, key: Key) -> JsonObject:
@@ -98,7 +97,7 @@ def _is_attached(item: JsonObject, root: JsonObject) -> bool:
         return is_external(item) and keystone_key(item) == key_of(root)
     if item["kind"] in (CINDER_BACKEND.kind, BACKUP_BACKEND.kind):
         return _cinder_of(item) == key_of(root).name
-    bound = (item.get("status") or {}).get("instance")
+    bound = status_of(item).get("instance")
     return bool(bound and Key(bound["namespace"], bound["name"]) == key_of(root))
 
 
@@ -110,7 +109,7 @@ def _node(obj: JsonObject, children: Mapping[str, Sequence[JsonObject]], events:
     uid = obj["metadata"]["uid"]
     mine = [event for event in events if (event.get("involvedObject") or {}).get("uid") == uid]
     mine.sort(key=lambda event: event.get("lastTimestamp") or event["metadata"]["creationTimestamp"])
-    status = obj.get("status") or {}
+    status = status_of(obj)
     return {
         "kind": obj["kind"],
         "namespace": key_of(obj).namespace,
@@ -133,7 +132,7 @@ def _node(obj: JsonObject, children: Mapping[str, Sequence[JsonObject]], events:
 
 
 def _summary(obj: JsonObject) -> str:
-    status = obj.get("status") or {}
+    status = status_of(obj)
     match obj["kind"]:
         case "Deployment" | "StatefulSet" | "ReplicaSet":
             return f"{status.get('readyReplicas', 0)}/{(obj.get('spec') or {}).get('replicas', 1)} ready"

@@ -17,7 +17,7 @@ from moorage.core import conditions
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, held_change_of
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.health import PROBE_AT
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, annotations_of, key_of, status_of, text_at
 from moorage.core.pause import PAUSE, PAUSED
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT, propagated_at, tokens_expired_at
@@ -25,7 +25,6 @@ from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
 from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.types.oidcclient import REFRESH, REGENERATE
-from moorage.runtime.parsing import text_at
 
 _REVISION: Final = re.compile(rf"{re.escape(FORCE_ROLLOUT)}=([\w-]+)")
 _LONG_AGO: Final = "2000-01-01T00:00:00Z"
@@ -34,10 +33,6 @@ _LONG_AGO: Final = "2000-01-01T00:00:00Z"
 async def annotate(client: Client, named: Named, obj: JsonObject, changes: Mapping[str, str | None]) -> None:
     """Set annotations on `obj`, and not on a later object of its name. None removes one."""
     await client.patch(*named, {"metadata": {"uid": obj["metadata"]["uid"], "annotations": dict(changes)}})
-
-
-def _annotations(obj: JsonObject) -> Mapping[str, str]:
-    return obj["metadata"].get("annotations") or {}
 
 
 async def request_reconcile(client: Client, named: Named) -> None:
@@ -68,7 +63,7 @@ async def until_paused(client: Client, named: Named, seconds: float) -> None:
 def held_change(obj: JsonObject) -> HeldChange:
     """Return the change that is held back now and can be forced, or raise RefusedError."""
     subject = f"{obj['kind']} {key_of(obj)}"
-    status = obj.get("status") or {}
+    status = status_of(obj)
     if status.get("observedGeneration", 0) < obj["metadata"].get("generation", 0):
         raise RefusedError(subject, "its latest change has not been reconciled yet", "Try again in a moment")
 
@@ -98,7 +93,7 @@ def _from_older_operator(status: JsonObject) -> HeldChange | None:
 
 async def rotate_client_secret(client: Client, named: Named) -> str:
     obj = await read(client, named)
-    if _annotations(obj).get(REGENERATE, "").startswith("true"):  # the value records the progress of that rotation
+    if annotations_of(obj).get(REGENERATE, "").startswith("true"):  # the value records the progress of that rotation
         return "a rotation is already in progress"
     await annotate(client, named, obj, {REGENERATE: "true"})
     return "rotation requested; status.lastRotatedAt shows when it is done"
@@ -120,7 +115,7 @@ async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = 
         raise RefusedError(str(named), why, f"Wait until {format_timestamp(safe)}, or add --force")
 
     changes = {ROTATED_AT: _LONG_AGO}
-    before = _annotations(obj)
+    before = annotations_of(obj)
     if WRITTEN_AT not in before and ROTATED_AT in before:  # the only record of when pods were last given new keys
         changes[WRITTEN_AT] = before[ROTATED_AT]
     await annotate(client, secret, obj, changes)
@@ -135,7 +130,7 @@ async def roll_over_saml_key(client: Client, named: Named, step: str) -> str:
     obj = await read(client, named)
     if text_at(obj, "spec", "type") != "SAML":
         raise InputError(str(named), "is not a SAML backend", "To change its credentials, use `moorage secret update`")
-    if step != STAGE and _annotations(obj).get(ROLLOVER) != STAGE:
+    if step != STAGE and annotations_of(obj).get(ROLLOVER) != STAGE:
         raise RefusedError(str(named), "has no staged key pair", "Start with --step stage")
     await annotate(client, named, obj, {ROLLOVER: step if step in (STAGE, SWITCH) else None})
     return f"{step} requested; register the output of `moorage keystone saml-metadata` again once it has changed"

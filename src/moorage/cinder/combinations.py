@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from moorage.core.meta import JsonObject, Key, key_of
-from moorage.runtime.parsing import text_at, value_at
+from moorage.core.meta import JsonObject, Key, key_of, text_at, value_at
 
 
 def find_warnings(admitted: Sequence[JsonObject]) -> Iterator[tuple[str, Key, str]]:

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, controller_of
+from moorage.core.meta import JsonObject, Key, controller_of, text_at
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
-from moorage.runtime.parsing import text_at
 from moorage.runtime.spec import Index
 
 from .types.backend import KIND as BACKEND

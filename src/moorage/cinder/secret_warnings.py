@@ -8,9 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, text_at
 from moorage.core.secret_data import SecretFault, as_stored
-from moorage.runtime.parsing import text_at
 
 from . import ceph
 from .service.credentials import Secrets, database_password_fault, secret_names

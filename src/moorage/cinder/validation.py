@@ -11,8 +11,7 @@ from moorage.cinder.types import service
 from moorage.cinder.types.backend import DEFAULT_MOUNT_OPTIONS, MATCHING_BLOCK, BackendType, Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.invisible import has_invisible
-from moorage.core.meta import JsonObject, ResourceType
-from moorage.runtime.parsing import text_at
+from moorage.core.meta import JsonObject, ResourceType, text_at
 from moorage.schema.fielderror import forbidden, invalid
 from moorage.schema.review import Finding
 

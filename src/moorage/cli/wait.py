@@ -22,7 +22,7 @@ from moorage.core import conditions
 from moorage.core.edits import HeldChange, held_change_of, is_forced
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.health import health_of
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 from moorage.core.pending_edits import without_notice
 from moorage.core.printable import printable
 
@@ -196,11 +196,11 @@ async def _unmet_states(client: Client, wait: _Wait) -> AsyncIterator[JsonObject
 
 
 def _current(obj: JsonObject) -> bool:
-    return int((obj.get("status") or {}).get("observedGeneration", 0)) >= int(obj["metadata"].get("generation", 0))
+    return int(status_of(obj).get("observedGeneration", 0)) >= int(obj["metadata"].get("generation", 0))
 
 
 def _holds(obj: JsonObject, condition: str) -> bool:
-    found = conditions.find(conditions.from_wire((obj.get("status") or {}).get("conditions")), condition)
+    found = conditions.find(conditions.from_wire(status_of(obj).get("conditions")), condition)
     generation = int(obj["metadata"].get("generation", 0))
     return found is not None and found.is_true and not found.predates(generation) and _current(obj)
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from enum import Enum, StrEnum, auto
 from typing import Any, Final
 
-from .meta import JsonObject
+from .meta import JsonObject, status_of
 
 PROBE_AT: Final = "moorage.internal/probe-at"
 """Annotation whose change repeats a resource's probes at once, even during a backoff."""
@@ -100,7 +100,7 @@ class Health:
 
 def health_of(obj: Mapping[str, Any]) -> Health:
     """Read a resource's verdict, which is unknown until an operator stores one."""
-    stored = (obj.get("status") or {}).get("health")
+    stored = status_of(obj).get("health")
     return _from_wire(stored) if stored else Health()
 
 

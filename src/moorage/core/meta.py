@@ -101,3 +101,24 @@ def with_finalizer(finalizers: Iterable[str], name: str, *, present: bool) -> li
     """Add or remove one finalizer, and keep the others in their order."""
     others = [item for item in finalizers if item != name]
     return [*others, name] if present else others
+
+
+def annotations_of(obj: Mapping[str, Any]) -> dict[str, str]:
+    return obj["metadata"].get("annotations") or {}
+
+
+def status_of(obj: Mapping[str, Any]) -> JsonObject:
+    return obj.get("status") or {}
+
+
+def value_at(node: object, *path: str) -> object:
+    """Read a nested field of an object of any shape, or None if it is missing."""
+    for name in path:
+        node = node.get(name) if isinstance(node, dict) else None
+    return node
+
+
+def text_at(node: object, *path: str) -> str:
+    """Like `value_at`, with "" for anything but a string."""
+    value = value_at(node, *path)
+    return value if isinstance(value, str) else ""

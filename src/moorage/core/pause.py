@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from .meta import JsonObject, is_terminating, key_of
+from .meta import JsonObject, annotations_of, is_terminating, key_of
 
 PAUSE: Final = "moorage.internal/paused"
 PAUSED: Final = "Paused"
@@ -14,7 +14,7 @@ PAUSED: Final = "Paused"
 
 def is_paused(obj: JsonObject) -> bool:
     """Any value but `false` pauses, because a misspelled request must not be ignored in an emergency."""
-    annotations = obj["metadata"].get("annotations") or {}
+    annotations = annotations_of(obj)
     return str(annotations.get(PAUSE, "false")).lower() != "false"
 
 

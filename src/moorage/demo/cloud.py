@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from moorage.app.cluster import kind_named, resource_of
 from moorage.app.waiting import until
 from moorage.core.errors import ExternalError
-from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.meta import JsonObject, Key, ResourceType, status_of
 from moorage.demo.console import Console
 from moorage.demo.example_files import example
 from moorage.kube import resources
@@ -28,8 +28,8 @@ def read_example(*names: str) -> list[JsonObject]:
 
 def condition(obj: JsonObject, type_: str, status: str = "True") -> bool:
     """Whether a condition has this status at the current generation."""
-    found = (obj.get("status") or {}).get("conditions") or ()
-    current = (obj.get("status") or {}).get("observedGeneration", 0) >= obj["metadata"]["generation"]
+    found = status_of(obj).get("conditions") or ()
+    current = status_of(obj).get("observedGeneration", 0) >= obj["metadata"]["generation"]
     return bool(current) and any(item["type"] == type_ and item["status"] == status for item in found)
 
 
@@ -89,7 +89,7 @@ class Cloud:
     def _changed(self, resource: ResourceType, key: Key, obj: JsonObject) -> Iterator[str]:
         """Conditions that changed since they were last logged."""
         shown = self._shown.setdefault((resource, key), {})
-        for item in (obj.get("status") or {}).get("conditions") or ():
+        for item in status_of(obj).get("conditions") or ():
             line = f"{item['status']} {item['reason']}"
             if shown.get(item["type"]) != line:
                 shown[item["type"]] = line

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import structlog
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, text_at
 from moorage.kube.client import Client
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PODS, PVCS, REPLICA_SETS, SECRETS, SERVICES
 from moorage.node.api import Api
@@ -36,7 +36,6 @@ from moorage.node.pods.orphans import stop_orphans
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.users import record_user_seed
 from moorage.node.pods.worker import Worker
-from moorage.runtime.parsing import text_at
 from moorage.runtime.tasks import first_of
 from moorage.supervision import spawn, supervise
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from moorage.core.meta import JsonObject
-from moorage.runtime.parsing import value_at
+from moorage.core.meta import JsonObject, value_at
 
 from .types import Cache, Database
 

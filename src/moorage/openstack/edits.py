@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from moorage.core.edits import Edit
-from moorage.runtime.parsing import text_at, value_at
+from moorage.core.meta import text_at, value_at
 
 from .option_types import FALSE_WORDS, TRUE_WORDS
 from .options import Sections, normalized

@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Final, Literal, NamedTuple
 
 from moorage.core.digest import json_digest
-from moorage.core.meta import JsonObject, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, annotations_of, controlled_by, is_terminating, status_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.runtime.children import Create, Remove
 
@@ -63,7 +63,7 @@ def cron_job(
 
 
 def input_hash(job: JsonObject) -> str:
-    return str((job["metadata"].get("annotations") or {}).get(INPUT_HASH, ""))
+    return str(annotations_of(job).get(INPUT_HASH, ""))
 
 
 JobState = Literal["absent", "ending", "running", "complete", "failed"]
@@ -74,7 +74,7 @@ def job_state(job: JsonObject | None) -> JobState:
         return "absent"
     if is_terminating(job):
         return "ending"
-    found = {c["type"] for c in (job.get("status") or {}).get("conditions") or () if c["status"] == "True"}
+    found = {c["type"] for c in status_of(job).get("conditions") or () if c["status"] == "True"}
     if "Complete" in found:
         return "complete"
     return "failed" if "Failed" in found else "running"
@@ -94,7 +94,7 @@ def failed_since(job: JsonObject) -> datetime | None:
 
 def duration(job: JsonObject) -> float | None:
     """Return how many seconds a completed Job took."""
-    status = job.get("status") or {}
+    status = status_of(job)
     if not status.get("startTime") or not status.get("completionTime"):
         return None
     start, end = (datetime.fromisoformat(status[name]) for name in ("startTime", "completionTime"))
@@ -138,5 +138,5 @@ def next_step(
 
 def _is_idle_and_outdated(live: JsonObject, desired: JsonObject) -> bool:
     """A Job's pod is ready while its command runs. That must not be interrupted, because it may be a migration."""
-    hashes = [(job["metadata"].get("annotations") or {}).get(TEMPLATE_HASH) for job in (live, desired)]
-    return hashes[0] != hashes[1] and not (live.get("status") or {}).get("ready")
+    hashes = [annotations_of(job).get(TEMPLATE_HASH) for job in (live, desired)]
+    return hashes[0] != hashes[1] and not status_of(live).get("ready")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TypeAlias
 
+from moorage.core.meta import value_at
 from moorage.core.redaction import holds_secret
-from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, forbidden
 
 from . import unsafe_options

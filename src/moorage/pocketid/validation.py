@@ -11,8 +11,7 @@ from typing import Any, Final
 
 from moorage.core.edits import Edit
 from moorage.core.invisible import has_controls, has_invisible
-from moorage.core.meta import JsonObject, is_terminating
-from moorage.runtime.parsing import value_at
+from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.runtime.validation import validate_model, with_defaults
 from moorage.schema.fielderror import FieldError, duplicate, invalid
 from moorage.schema.kind import Kind, R

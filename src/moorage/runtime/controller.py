@@ -16,7 +16,7 @@ import structlog
 
 from moorage.core.backoff import Backoff
 from moorage.core.errors import MoorageError
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.kube.errors import Conflict
 from moorage.supervision import supervise
@@ -246,5 +246,5 @@ class Controller:
 
 def _has_unseen_change(obj: JsonObject) -> bool:
     """Whether the object was created, edited or deleted since its last reconcile, as while no operator ran."""
-    observed = (obj.get("status") or {}).get("observedGeneration")
+    observed = status_of(obj).get("observedGeneration")
     return is_terminating(obj) or observed != obj["metadata"].get("generation")

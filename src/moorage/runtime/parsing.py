@@ -16,16 +16,3 @@ def field_problems(error: ValidationError) -> list[tuple[str, str]]:
 def describe(error: ValidationError) -> str:
     """Summarize the first few problems in one line."""
     return "; ".join(f"{path}: {rule}" for path, rule in field_problems(error)[:10])
-
-
-def value_at(node: object, *path: str) -> object:
-    """Read a nested field of an object of any shape, or None if it is missing."""
-    for name in path:
-        node = node.get(name) if isinstance(node, dict) else None
-    return node
-
-
-def text_at(node: object, *path: str) -> str:
-    """Like `value_at`, with "" for anything but a string."""
-    value = value_at(node, *path)
-    return value if isinstance(value, str) else ""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from moorage.core.backoff import lockout_delay
 from moorage.core.health import PROBE_AT, Check, Result, pending
-from moorage.core.meta import Key, ResourceType
+from moorage.core.meta import Key, ResourceType, annotations_of
 from moorage.supervision import log_failure, spawn
 
 if TYPE_CHECKING:
@@ -106,7 +106,7 @@ class Prober:
 
     def _entry(self, ctx: ReconcileContext, subject: Subject, probe: Probe) -> _Entry:
         obj = ctx.cache.get(*subject)
-        requested_at = (obj["metadata"].get("annotations") or {}).get(PROBE_AT, "") if obj else ""
+        requested_at = annotations_of(obj).get(PROBE_AT, "") if obj else ""
 
         entry = self._entries.get(subject, {}).get(probe.name)
         if entry is None or (entry.probe.inputs, entry.requested_at) != (probe.inputs, requested_at):

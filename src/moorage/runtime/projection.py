@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from moorage.core.meta import JsonObject, Ref, ResourceType, controlled_by, controller_of, key_of
+from moorage.core.meta import JsonObject, Ref, ResourceType, controlled_by, controller_of, key_of, status_of
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
 
@@ -91,7 +91,7 @@ def replaced(deployment: JsonObject | None) -> bool:
 def _all_are(deployment: JsonObject | None, *counted: str) -> bool:
     if deployment is None:
         return False
-    status: Mapping[str, Any] = deployment.get("status") or {}
+    status: Mapping[str, Any] = status_of(deployment)
     if int(status.get("observedGeneration", 0)) < int(deployment["metadata"].get("generation", 0)):
         return False
     desired = int((deployment.get("spec") or {}).get("replicas", 1))

@@ -10,7 +10,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from moorage.core.meta import JsonObject, Key, ResourceType, controlled_by, is_terminating, key_of, owners_of
+from moorage.core.meta import (
+    JsonObject,
+    Key,
+    ResourceType,
+    annotations_of,
+    controlled_by,
+    is_terminating,
+    key_of,
+    owners_of,
+)
 
 from .clusters.owners import IDENTITY
 from .spec import Caches, Index, Watch
@@ -27,7 +36,7 @@ def no_pruning(*objects: JsonObject) -> dict[str, str]:
     """Return the annotations that stop pruning. Each is a list, which keeps the other options that `objects` have."""
     merged = {}
     for name, ours in NO_PRUNING.items():
-        listed = ",".join([*(_annotations(obj).get(name, "") for obj in objects), ours])
+        listed = ",".join([*(annotations_of(obj).get(name, "") for obj in objects), ours])
         options = {option.strip().partition("=")[0]: option.strip() for option in listed.split(",")}
         merged[name] = ",".join(filter(None, options.values()))
     return merged
@@ -38,7 +47,7 @@ def guarded(manifest: JsonObject, live: JsonObject | None = None, *, on_target: 
     metadata = manifest["metadata"]
     if INSTANCE not in (metadata.get("labels") or {}) or (owners_of(manifest) and not on_target):
         return manifest
-    annotations = {**_annotations(manifest), **no_pruning(live or manifest, manifest)}
+    annotations = {**annotations_of(manifest), **no_pruning(live or manifest, manifest)}
     return {**manifest, "metadata": {**metadata, "annotations": annotations}}
 
 
@@ -69,7 +78,7 @@ class PruningGuard:
             for child in ctx.cache.list(kind, index=self._index, value=str(key)):
                 is_ours = not owners_of(child) or (owner is not None and controlled_by(child, owner["metadata"]["uid"]))
                 desired = no_pruning(child)
-                if is_ours and not is_terminating(child) and not desired.items() <= _annotations(child).items():
+                if is_ours and not is_terminating(child) and not desired.items() <= annotations_of(child).items():
                     metadata = {"resourceVersion": child["metadata"]["resourceVersion"], "annotations": desired}
                     await ctx.patch(kind, key_of(child), {"metadata": metadata})
 
@@ -79,7 +88,7 @@ class PruningGuard:
 
     def _parents(self, child: JsonObject) -> Iterator[Key]:
         labels = child["metadata"].get("labels") or {}
-        is_ownerless = not owners_of(child) or IDENTITY in _annotations(child)
+        is_ownerless = not owners_of(child) or IDENTITY in annotations_of(child)
         if is_ownerless and INSTANCE in labels and self.labels.items() <= labels.items():
             yield Key(key_of(child).namespace, labels[INSTANCE])
 
@@ -87,9 +96,5 @@ class PruningGuard:
         return map(str, self._parents(child))
 
     def _unguarded(self, child: JsonObject, _caches: Caches) -> Iterator[Key]:
-        if not NO_PRUNING.keys() <= _annotations(child).keys():
+        if not NO_PRUNING.keys() <= annotations_of(child).keys():
             yield from self._parents(child)
-
-
-def _annotations(obj: JsonObject) -> Mapping[str, str]:
-    return obj["metadata"].get("annotations") or {}

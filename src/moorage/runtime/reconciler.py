@@ -19,7 +19,7 @@ from pydantic import ValidationError
 from moorage.core import conditions
 from moorage.core.edits import held_change_of
 from moorage.core.errors import MoorageError
-from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
+from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.pause import PAUSED, pause_message
 from moorage.core.timestamps import format_timestamp
@@ -178,7 +178,7 @@ class Reconciler:
         return Stalled(UNPARSEABLE, message)
 
     async def _report_not_ready(self, obj: JsonObject, reason: str, message: str) -> None:
-        stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+        stored = conditions.from_wire(status_of(obj).get("conditions"))
         others = [item for item in stored if item.type != "Ready"]
         report = Report((*others, conditions.false("Ready", reason, message)), held=held_change_of(obj))
         patch, _ = await self._write_status(obj, report)

@@ -13,6 +13,7 @@ from moorage.core.meta import (
     JsonObject,
     Ref,
     ResourceType,
+    annotations_of,
     controlled_by,
     controller_of,
     is_terminating,
@@ -68,6 +69,6 @@ class Retention:
             metadata["annotations"] = no_pruning(live)
             # On a target cluster, these labels and the annotation stand for the reference.
             metadata["labels"] = {**self.labels, **dict.fromkeys(target_owners.owner_labels(self.owner))}
-            if target_owners.IDENTITY in (live["metadata"].get("annotations") or {}):
+            if target_owners.IDENTITY in annotations_of(live):
                 metadata["annotations"][target_owners.IDENTITY] = None
         return PatchOwner(resource, live, {"metadata": metadata})

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from moorage.core.conditions import find, from_wire
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 
 
 def route_problem(route: JsonObject, gateway_name: str) -> str:
     """Explain why the Gateway does not serve the route, or return "". Former Gateways may stay in the status."""
-    for parent in (route.get("status") or {}).get("parents") or ():
+    for parent in status_of(route).get("parents") or ():
         conditions = from_wire(parent.get("conditions"))
         if parent["parentRef"]["name"] != gateway_name or find(conditions, "Accepted") is None:
             continue

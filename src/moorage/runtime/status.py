@@ -8,7 +8,7 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.health import Health, health_of, health_status
-from moorage.core.meta import JsonObject, is_terminating, key_of
+from moorage.core.meta import JsonObject, is_terminating, key_of, status_of
 from moorage.core.pending_edits import with_pending_notice
 
 from .diff import without_nulls
@@ -20,7 +20,7 @@ NOT_WORKING: Final = "NotWorking"
 
 def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -> JsonObject:
     """Overlay a report on the stored status."""
-    stored: JsonObject = obj.get("status") or {}
+    stored: JsonObject = status_of(obj)
     before = conditions.from_wire(stored.get("conditions"))
     edited = stored.get("observedGeneration", generation) not in (generation, conditions.NOT_OBSERVED)
 
@@ -43,7 +43,7 @@ def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -
 
 def _health(obj: JsonObject, report: Report, *, changed: bool) -> JsonObject:
     key = key_of(obj)
-    stored = (obj.get("status") or {}).get("health") or {}
+    stored = status_of(obj).get("health") or {}
     tree = f"moorage tree {obj['kind']} {key.name} -n {key.namespace}"
     return health_status(report.checks or (), stored, changed=changed, next_command=tree)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ssl
 from typing import Final, Protocol
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 from moorage.core.urls import host_port
 from moorage.http.client import RESPONSE_LIMIT, Sender, Servers
 from moorage.http.endpoint import Response, exact_timeout, read_response
@@ -40,7 +40,7 @@ class DirectHttp:
                 return await read_response(response, RESPONSE_LIMIT)
 
     async def get_pod(self, pod: JsonObject, port: int, path: str, timeout: float) -> Response:
-        address = (pod.get("status") or {}).get("podIP")
+        address = status_of(pod).get("podIP")
         if not address:
             raise ConnectError("the pod has no address yet")
         return await self.get(f"http://{host_port(address, port)}{path}", timeout)

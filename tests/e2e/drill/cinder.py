@@ -7,10 +7,10 @@ from functools import partial, reduce
 from tests.cinder.harness import KEY
 from tests.real.ports import free_port
 
+from moorage.core.meta import value_at
 from moorage.demo.openstack import log_in_as_admin
 from moorage.demo.servers.ports import free_address
 from moorage.kube import resources
-from moorage.runtime.parsing import value_at
 
 from .cinder_site import BACKUP_EXPORT, BACKUP_POOL, EXPORT, POOL, RESOURCES
 from .drill import Row

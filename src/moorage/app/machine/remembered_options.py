@@ -15,7 +15,7 @@ from typing import TypeVar
 
 from moorage.core.addresses import Network, UnusableNetwork, parse_networks
 from moorage.core.errors import InputError, StorageError
-from moorage.core.meta import JsonObject, key_of
+from moorage.core.meta import JsonObject, annotations_of, key_of
 from moorage.files import write_if_changed
 from moorage.node.network.publish import PUBLISHED, Publication, parse_publications
 
@@ -70,7 +70,7 @@ def earlier_options(services: Iterable[JsonObject]) -> str:
     """Return the `--publish` options that the Services' annotations show. These survive a backup and an upgrade."""
     options = []
     for service in services:
-        entries = (service["metadata"].get("annotations") or {}).get(PUBLISHED, "")
+        entries = annotations_of(service).get(PUBLISHED, "")
         for entry in filter(None, entries.split(",")):
             options += ["--publish", f"{key_of(service)}:{entry}"]
 

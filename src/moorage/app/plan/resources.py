@@ -13,7 +13,7 @@ from moorage.app.cluster import FIELD_MANAGER, desired_state
 from moorage.app.lint import lint_manifests
 from moorage.app.systems import KINDS
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, text_at
 from moorage.core.secret_data import as_stored
 from moorage.core.timestamps import format_timestamp
 from moorage.core.unfilled import unfilled
@@ -24,7 +24,6 @@ from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
 from moorage.runtime.manifests.files import Manifest
-from moorage.runtime.parsing import text_at
 from moorage.runtime.reflector import version_of
 
 _TYPES: Final = {resource.kind: resource for resource in (EXTERNAL.resource, BACKEND.resource, SECRETS)}

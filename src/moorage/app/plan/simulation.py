@@ -14,7 +14,7 @@ from moorage.app.triggers import held_change
 from moorage.core.addresses import Network
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import ExternalError, RefusedError
-from moorage.core.meta import JsonObject, Key, Ref, key_of
+from moorage.core.meta import JsonObject, Key, Ref, key_of, status_of
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.http.sessions import Sessions
@@ -91,7 +91,7 @@ def _identity_of(cloud: Overlay) -> Identity:
 def _recorded_names(backends: list[JsonObject]) -> Iterator[tuple[str, str]]:
     """Yield IDs with their names. Nothing looks up the group, role or project of an assignment to revoke."""
     for obj in backends:
-        for group in ((obj.get("status") or {}).get("applied") or {}).get("groups") or ():
+        for group in (status_of(obj).get("applied") or {}).get("groups") or ():
             yield group.get("id", ""), group["name"]
             for grant in group.get("grants") or ():
                 yield grant["roleID"], grant["role"]

@@ -9,10 +9,9 @@ from typing import NamedTuple
 
 from moorage.core import names
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.openstack.releases import major_of_tag
 from moorage.runtime.manifests import files as manifests
-from moorage.runtime.parsing import text_at
 
 
 class Parent(NamedTuple):

@@ -11,7 +11,7 @@ from moorage.apiserver.patch import merge_patch
 from moorage.app.plan.resources import Objects, Resources, admit, assemble, created, terminating, usable_manifests
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
@@ -85,7 +85,7 @@ def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], 
     """This drops a forced rollout from `requests` if the spec has changed, since that was not the reviewed edit."""
     if old is None:
         metadata = {name: new["metadata"][name] for name in ("name", "namespace")}
-        metadata["annotations"] = new["metadata"].get("annotations") or {}
+        metadata["annotations"] = annotations_of(new)
         return None if delete else created(new | {"metadata": metadata, "status": {}})
 
     spec = new["spec"]
@@ -98,7 +98,7 @@ def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], 
         generation += 1
         requests.pop(FORCE_ROLLOUT, None)
 
-    annotations = (new["metadata"].get("annotations") or {}) | requests
+    annotations = annotations_of(new) | requests
     updated = old | {"spec": spec, "metadata": old["metadata"] | {"generation": generation, "annotations": annotations}}
     return terminating(updated) if delete and not is_terminating(old) else updated
 

@@ -13,9 +13,8 @@ from moorage.cinder import catalog
 from moorage.cinder.types.backend import KIND, CinderBackend, CinderBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.openstack.options import check_option, is_stored
-from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 from moorage.schema.structural import blocks_rules

@@ -5,13 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.cinder.types.service import Cinder
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project, Remove
-from moorage.runtime.parsing import value_at
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 from moorage.runtime.spec import Finalized
 

@@ -9,9 +9,8 @@ from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackendSpec
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.edits import Edit
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.render.ini import read_ini
-from moorage.runtime.parsing import value_at
 
 _ZONE: Final = "backend_availability_zone"
 _STRANDED: Final = (

@@ -19,11 +19,10 @@ from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.storage_check import Access, StorageChange
 from moorage.core import conditions
 from moorage.core.edits import is_forced
-from moorage.core.meta import JsonObject, Key, controlled_by, controller_of
+from moorage.core.meta import JsonObject, Key, controlled_by, controller_of, status_of, text_at, value_at
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.render.bundle import Bundle
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at, value_at
 from moorage.runtime.projection import rolled_out
 
 from .credentials import CREDENTIALS_READY, resolve_key
@@ -56,7 +55,7 @@ async def observe(
         credentials=conditions.false(
             CREDENTIALS_READY, "WaitingForParent", f'Cinder "{parent_key.name}" does not exist'
         ),
-        stored=conditions.from_wire((obj.get("status") or {}).get("conditions")),
+        stored=conditions.from_wire(status_of(obj).get("conditions")),
         local=ctx.local,
         host_mounts=host_mounts if ctx.local or host_mounts else None,
     )
@@ -177,7 +176,7 @@ async def _remaining_pods(ctx: ReconcileContext, state: BackendState, cinder: Ci
 
 def _volumes_left(pods: Iterable[JsonObject]) -> int | None:
     for pod in pods:
-        for container in (pod.get("status") or {}).get("containerStatuses") or ():
+        for container in status_of(pod).get("containerStatuses") or ():
             try:
                 count = value_at(json.loads(text_at(container, "state", "terminated", "message")), "volumes")
             except ValueError:

@@ -8,8 +8,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Final
 
 from moorage.core.listing import join_limited
-from moorage.core.meta import JsonObject
-from moorage.runtime.parsing import text_at, value_at
+from moorage.core.meta import JsonObject, text_at, value_at
 
 _SHOWN: Final = 3
 _DEFAULT_PORT: Final = re.compile(r":(3300|6789)\Z")

@@ -19,7 +19,7 @@ from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, Hold
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.health import Check
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled
 from moorage.core.remote_errors import redact
 from moorage.core.timestamps import format_timestamp
@@ -146,7 +146,7 @@ def _service_up(state: BackendState) -> Condition:
         return false(SERVICE_UP, "ServiceStarting", state.pods.waits_for)
     stuck = failure or any(
         (item["type"], item["status"]) in (("ReplicaFailure", "True"), ("Progressing", "False"))
-        for item in (deployment.get("status") or {}).get("conditions") or ()
+        for item in status_of(deployment).get("conditions") or ()
     )
     progress = rollout_progress(deployment, 1, failure or state.pods.obstacle)
     return false(SERVICE_UP, "PodFailing" if stuck else "ServiceStarting", progress)

@@ -7,9 +7,8 @@ from datetime import datetime, timedelta
 from moorage.cinder.types.service import DEFAULT_MOVE_WAIT_SECONDS
 from moorage.core.digest import json_digest
 from moorage.core.edits import is_forced
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.render.bundle import Bundle
-from moorage.runtime.parsing import text_at
 from moorage.runtime.projection import rolled_out
 
 from . import manifests

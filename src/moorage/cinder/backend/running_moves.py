@@ -11,10 +11,9 @@ from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload import names
 from moorage.cinder.workload.failures import list_pods
 from moorage.cinder.workload.pods import MONITOR_PORT
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, status_of, text_at
 from moorage.http.errors import HttpError
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.schema.model import Model
 
 _TIMEOUT: Final = 5.0
@@ -53,7 +52,7 @@ async def _running_service(ctx: ReconcileContext, cinder: Cinder, backend: str) 
     """Return a backend's pod, and when its service started."""
     labels = {**cinder.instance.selector(names.VOLUME), names.BACKEND_LABEL: names.bounded(backend)}
     for pod in await list_pods(ctx, cinder, labels):
-        for container in (pod.get("status") or {}).get("containerStatuses") or ():
+        for container in status_of(pod).get("containerStatuses") or ():
             started = text_at(container, "state", "running", "startedAt")
             if container["name"] == "cinder-volume" and started and not is_terminating(pod):
                 return pod, datetime.fromisoformat(started)

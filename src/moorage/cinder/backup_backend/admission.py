@@ -14,9 +14,8 @@ from moorage.cinder.types.backup_backend import KIND, CinderBackupBackendSpec
 from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.edits import Edit
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, text_at, value_at
 from moorage.openstack.options import check_option, is_stored
-from moorage.runtime.parsing import text_at, value_at
 from moorage.schema.fielderror import invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 from moorage.schema.structural import blocks_rules

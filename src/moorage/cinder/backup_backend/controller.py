@@ -9,7 +9,7 @@ from moorage.cinder.types.backup_backend import KIND
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import parse_cinder
 from moorage.core import conditions
-from moorage.core.meta import Key, key_of
+from moorage.core.meta import Key, key_of, status_of
 from moorage.core.outcome import Done
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import ControllerSpec, Watch, by_index
@@ -24,7 +24,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackupBackendState | None:
     parent = ctx.cache.get(CINDER.resource, indices.parent_key(obj))
     if parent is None:
         return BackupBackendState(KIND.parse(obj))
-    reported = conditions.from_wire((parent.get("status") or {}).get("conditions"))
+    reported = conditions.from_wire(status_of(parent).get("conditions"))
     return BackupBackendState(KIND.parse(obj), parse_cinder(parent), reported)
 
 

@@ -9,13 +9,12 @@ from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
 from moorage.cinder.workload.pods import with_defaults
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.core.names import dns1035_label
 from moorage.core.urls import url_fault, without_user
 from moorage.openstack import validation
 from moorage.openstack.releases import release_of_tag
 from moorage.openstack.types import Deployment
-from moorage.runtime.parsing import text_at
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 

@@ -16,6 +16,7 @@ from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.core import cron
 from moorage.core.cluster_domain import service_of
 from moorage.core.health import Check, Result
+from moorage.core.meta import text_at
 from moorage.core.secret import SecretText
 from moorage.http.client import Call, Servers
 from moorage.http.errors import HttpError
@@ -29,7 +30,6 @@ from moorage.openstack.public_endpoint import public_endpoint_probe
 from moorage.openstack.trial.connection import Connection
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.runtime.probes import Probe
 
 from .conf import AUTHTOKEN

@@ -9,8 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from moorage.cinder.workload import names
-from moorage.core.meta import JsonObject, is_terminating
-from moorage.runtime.parsing import text_at, value_at
+from moorage.core.meta import JsonObject, is_terminating, status_of, text_at, value_at
 
 
 @dataclass(frozen=True)
@@ -52,7 +51,7 @@ class AttachedBackend:
     @cached_property
     def findings(self) -> dict[str, str]:
         """The message of each kind of finding in its status."""
-        return {item["id"]: item["message"] for item in (self.stored.get("status") or {}).get("findings") or ()}
+        return {item["id"]: item["message"] for item in status_of(self.stored).get("findings") or ()}
 
     @cached_property
     def waits_for_moves(self) -> bool:

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from moorage.cinder.types.service import Cinder
-from moorage.core.meta import JsonObject, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, controlled_by, is_terminating, text_at
 from moorage.openstack.external.feature import Feature
 from moorage.openstack.external.vertical_autoscaling import vertical_feature
-from moorage.runtime.parsing import text_at
 
 
 def vertical_autoscalers(cinder: Cinder, deployments: Iterable[JsonObject]) -> Feature:

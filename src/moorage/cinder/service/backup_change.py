@@ -11,9 +11,8 @@ from moorage.cinder import ceph
 from moorage.cinder.types.backend import Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.workload.storage_check import Access
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.render.ini import read_ini
-from moorage.runtime.parsing import text_at
 
 from .backup import CEPH_PREFIX, CONFIG_FILE, TARGET_ANNOTATION
 from .backup_target import BackupTarget

@@ -12,13 +12,12 @@ from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, PROFILE, parse_cinder
 from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import MIGRATION, backend_label
-from moorage.core.meta import JsonObject, Key, controller_of, key_of
+from moorage.core.meta import JsonObject, Key, controller_of, key_of, text_at, value_at
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.external.protection import protect_database
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at, value_at
 from moorage.runtime.pruning import PruningGuard
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, declared_change, owned
 

@@ -14,7 +14,7 @@ from moorage.cinder.workload import storage_check
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, text_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
 from moorage.openstack import releases, workloads
@@ -25,7 +25,6 @@ from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWO
 from moorage.openstack.pods import API
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
-from moorage.runtime.parsing import text_at
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 

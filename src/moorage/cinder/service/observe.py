@@ -28,7 +28,7 @@ from moorage.cinder.workload.pods import TRANSPORT_SECRET
 from moorage.core import conditions
 from moorage.core.digest import json_digest
 from moorage.core.edits import is_forced
-from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, status_of, text_at
 from moorage.core.secret_data import secret_data
 from moorage.kube.errors import Forbidden
 from moorage.openstack import jobs
@@ -44,7 +44,6 @@ from moorage.openstack.trial.decide import served_suffix, trial_suffix
 from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, job_name
-from moorage.runtime.parsing import text_at
 from moorage.runtime.projection import rolled_out
 
 from . import connections, manifests, queues
@@ -90,7 +89,7 @@ async def observe(
         return None
 
     cinder = parse_cinder(obj)
-    reported = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+    reported = conditions.from_wire(status_of(obj).get("conditions"))
     features = common_features(cinder.instance, cinder.spec)
     features["Messaging"] = messaging_feature(cinder.spec.messaging.cluster_ref)
 

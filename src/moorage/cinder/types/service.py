@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Annotated, ClassVar, Final, Literal
 
 from moorage.core.cluster_domain import service_host
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 from moorage.openstack.addresses import resolve_cache, resolve_database
 from moorage.openstack.profile import ServiceInstance, ServiceProfile
 from moorage.openstack.types import (
@@ -478,4 +478,4 @@ KIND: Final = Kind(
 
 def parse_cinder(obj: JsonObject) -> Cinder:
     """Parse a Cinder without its list of volume services, which no controller reads and which may be long."""
-    return KIND.parse({**obj, "status": {**(obj.get("status") or {}), "volumeServices": ()}})
+    return KIND.parse({**obj, "status": {**status_of(obj), "volumeServices": ()}})

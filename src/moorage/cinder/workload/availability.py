@@ -6,8 +6,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.core.health import Check, Result
-from moorage.core.meta import JsonObject
-from moorage.runtime.parsing import value_at
+from moorage.core.meta import JsonObject, value_at
 from moorage.runtime.projection import rolled_out
 
 STARTING: Final = "ServiceStarting"

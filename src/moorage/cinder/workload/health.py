@@ -10,12 +10,11 @@ from typing import Final
 from pydantic import ValidationError
 
 from moorage.cinder.types.service import Cinder
-from moorage.core.meta import JsonObject, Key, is_terminating
+from moorage.core.meta import JsonObject, Key, is_terminating, text_at
 from moorage.http.errors import HttpError
 from moorage.kube.errors import Forbidden
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, has_container_error
-from moorage.runtime.parsing import text_at
 from moorage.runtime.projection import replaced, rolled_out
 
 from .diagnosis import Diagnosis, PodReport

@@ -16,14 +16,13 @@ from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange
-from moorage.core.meta import JsonObject, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, controlled_by, is_terminating, text_at
 from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack import jobs
 from moorage.openstack.kinds import JOB
 from moorage.openstack.pods import manage_template, secret_volume
 from moorage.openstack.types import Deployment
 from moorage.runtime.children import Create, Remove
-from moorage.runtime.parsing import text_at
 from moorage.schema.model import Resource
 from moorage.schema.status import HeldChangeStatus
 

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 
 from moorage.core.edits import held_warnings
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject, ResourceType
+from moorage.core.meta import JsonObject, ResourceType, text_at
 from moorage.keystone.types.backend import (
     ADOPT,
     KIND,
@@ -25,7 +25,6 @@ from moorage.keystone.types.backend import (
     Spec,
 )
 from moorage.openstack.releases import major_of_tag
-from moorage.runtime.parsing import text_at
 from moorage.schema.fielderror import FieldError, forbidden, internal, invalid, required
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict, verdict
 

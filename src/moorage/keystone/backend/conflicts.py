@@ -11,9 +11,8 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from moorage.core.listing import join_limited
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at, value_at
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
-from moorage.runtime.parsing import text_at, value_at
 from moorage.schema.fielderror import FieldError, duplicate, invalid
 from moorage.schema.review import Finding
 

@@ -12,14 +12,13 @@ from functools import partial
 
 from moorage.core import conditions
 from moorage.core.health import Check, health_of, pending
-from moorage.core.meta import JsonObject, Key, is_terminating
+from moorage.core.meta import JsonObject, Key, is_terminating, status_of, text_at
 from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
 from moorage.keystone.types.backend import DOMAIN_READY, KIND, READY, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.identity.client import Identity, IdentityError, Login
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.runtime.rules import Unknown
 
 from . import metrics
@@ -189,7 +188,7 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
     if obj is None or backend.spec.keystone_ref.is_external:
         return None
     bootstrap = obj["spec"]["bootstrap"]
-    stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+    stored = conditions.from_wire(status_of(obj).get("conditions"))
     usable, why = usability(obj)
     ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
     return KeystoneFacts(
@@ -209,13 +208,13 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
 
 def _skip_message(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str:
     ours = backend.metadata.name, backend.metadata.generation
-    skipped = (keystone.get("status") or {}).get("skippedBackends") or ()
+    skipped = status_of(keystone).get("skippedBackends") or ()
     return next((item["message"] for item in skipped if (item["name"], item["observedGeneration"]) == ours), "")
 
 
 def usability(keystone: JsonObject) -> tuple[bool, str]:
     """Check that the API is up and bootstrapped. Every login fails until the bootstrap Job completes."""
-    stored = conditions.from_wire((keystone.get("status") or {}).get("conditions"))
+    stored = conditions.from_wire(status_of(keystone).get("conditions"))
     api, bootstrap, ready = (conditions.find(stored, name) for name in ("KeystoneAPIReady", "BootstrapReady", READY))
 
     if api is None or not api.is_true:

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.core import cron
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, status_of
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.errors import Forbidden
@@ -45,7 +45,7 @@ async def old_pods_remain(ctx: ReconcileContext, backend: KeystoneIdentityBacken
 
 def _rolled_out_recently(deployment: JsonObject, now: datetime) -> bool:
     grace = deployment["spec"]["template"]["spec"].get("terminationGracePeriodSeconds", _DEFAULT_GRACE_PERIOD)
-    conditions = (deployment.get("status") or {}).get("conditions") or ()
+    conditions = status_of(deployment).get("conditions") or ()
     updates = (cron.moment(item.get("lastUpdateTime")) for item in conditions if item["type"] == "Progressing")
     return any(update is not None and now < update + timedelta(seconds=grace) for update in updates)
 
@@ -53,5 +53,5 @@ def _rolled_out_recently(deployment: JsonObject, now: datetime) -> bool:
 def _is_draining(pod: JsonObject, now: datetime) -> bool:
     """The deletion timestamp is the end of the grace period. A pod that is stuck on a lost node does not count."""
     deadline = cron.moment(pod["metadata"].get("deletionTimestamp"))
-    running = (pod.get("status") or {}).get("phase") == "Running"
+    running = status_of(pod).get("phase") == "Running"
     return deadline is not None and deadline > now and running and not job_name(pod)

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of, text_at
 from moorage.keystone.types.backend import GROUP, VERSION
-from moorage.runtime.parsing import text_at
 
 KEYSTONES: Final = ResourceType(GROUP, VERSION, "Keystone", "keystones")
 EXTERNAL_KEYSTONES: Final = ResourceType(GROUP, VERSION, "ExternalKeystone", "externalkeystones")

@@ -7,7 +7,7 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.digest import json_digest
-from moorage.core.meta import Key
+from moorage.core.meta import Key, text_at
 from moorage.keystone.backend.external.connection import identity_of
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.backend.render_inputs import Fault
@@ -16,7 +16,6 @@ from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, IdentityError, Unauthorized, Untrusted
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 
 _ADMIN_ROLE: Final = "admin"
 

@@ -13,7 +13,7 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, text_at
 from moorage.core.pause import is_paused
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.adoption import released_files
@@ -32,7 +32,6 @@ from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, K
 from moorage.kube.resources import SECRETS
 from moorage.runtime.children import Create, Ensure
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.runtime.spec import Index
 
 from . import manifests, metrics, web_server

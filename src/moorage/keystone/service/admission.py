@@ -9,13 +9,12 @@ from typing import Final
 
 from moorage.core import cron
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.core.urls import url_fault, without_user
 from moorage.keystone.types.service import KIND, PROFILE, Keystone
 from moorage.openstack import validation
 from moorage.openstack.edits import database_edits
 from moorage.openstack.types import MEMORY_CACHE
-from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid
 from moorage.schema.review import Admission, Review, Verdict, to_verdict
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
 
-from moorage.core.meta import JsonObject, key_of
+from moorage.core.meta import JsonObject, annotations_of, key_of
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.key_pair import generate_pair
@@ -198,7 +198,7 @@ async def _commit(ctx: ReconcileContext, state: KeystoneState, action: CommitKey
     live = action.repository
     data = {index: base64.b64encode(action.keys[index].encode()).decode() for index in sorted(action.keys, key=int)}
     annotations = {
-        **(live["metadata"].get("annotations") or {}),
+        **annotations_of(live),
         repository.ROTATED_AT: format_timestamp(state.now),
         repository.WRITTEN_AT: format_timestamp(state.now),
     }

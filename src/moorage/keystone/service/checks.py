@@ -10,7 +10,7 @@ from typing import Final
 from moorage.core import cron
 from moorage.core.conditions import find
 from moorage.core.health import PROBE_AT, Check, Result
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of, text_at, value_at
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
 from moorage.keystone.types.service import KIND
@@ -24,7 +24,6 @@ from moorage.openstack.public_endpoint import NAME as PUBLIC_ENDPOINT
 from moorage.openstack.public_endpoint import public_endpoint_probe
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING
-from moorage.runtime.parsing import text_at, value_at
 from moorage.runtime.probes import Probe
 
 from .conf import declared_options
@@ -69,7 +68,7 @@ async def run_checks(ctx: ReconcileContext, state: KeystoneState, tokens: Tokens
 
 def _without_pods(state: KeystoneState, deployment: JsonObject) -> Check | None:
     """Explain why no pod is ready, if that needs no request. A first start and a Recreate rollout fail nothing."""
-    status = deployment.get("status") or {}
+    status = status_of(deployment)
     if status.get("readyReplicas"):
         return None
 

@@ -11,7 +11,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from moorage.core import conditions
-from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of, status_of, text_at
 from moorage.core.outcome import Waiting
 from moorage.core.remote_errors import redact
 from moorage.http.errors import HttpError
@@ -58,7 +58,6 @@ from moorage.openstack.trial.decide import Live, served_suffix, trial_suffix
 from moorage.openstack.workloads import common_egress_ports
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.workload_failures import workload_failures
-from moorage.runtime.parsing import text_at
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
 from moorage.runtime.workload_http import WorkloadHttp
@@ -144,7 +143,7 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
     keystone = KIND.parse(obj)
     cache.names[key] = keystone.metadata.uid
     live = _live(ctx, key)
-    stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+    stored = conditions.from_wire(status_of(obj).get("conditions"))
     features = _features(ctx, keystone)
     external = await observe_features(ctx, key.namespace, features.values(), stored)
 
@@ -333,7 +332,7 @@ async def _with_pods(ctx: ReconcileContext, state: KeystoneState) -> KeystoneSta
     clean = partial(redact, secrets=[value.decode(errors="replace").rstrip("\r\n") for value in held])
     jobs = unfinished_jobs(child for (kind, _), child in state.live.items() if kind == JOB.kind)
     failures = await workload_failures(ctx, found.items, jobs, clean)
-    unfinished = (pod for pod in found.items if (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed"))
+    unfinished = (pod for pod in found.items if status_of(pod).get("phase") not in ("Succeeded", "Failed"))
     report = findings(state.child(JOB, f"{state.name}-{DB_CHECK}"), found.items)
     return replace(state, pods=tuple(unfinished), pod_failures=failures, database_findings=report)
 

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, ResourceType, ref_of
+from moorage.core.meta import JsonObject, Key, ResourceType, ref_of, text_at
 from moorage.keystone.backend.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack.kinds import PVC, SECRET
-from moorage.runtime.parsing import text_at
 from moorage.runtime.retention import PatchOwner, Retention
 
 RETAINED: Final = {

@@ -10,7 +10,7 @@ from typing import Final
 
 from moorage.core import cron
 from moorage.core.conditions import find
-from moorage.core.meta import JsonObject, owners_of
+from moorage.core.meta import JsonObject, annotations_of, owners_of
 from moorage.core.outcome import Stalled
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.types.service import Keystone
@@ -91,6 +91,6 @@ def _is_synced(secret: JsonObject | None) -> bool:
     """Whether an ExternalSecret writes this Secret. It is not the owner under every creationPolicy."""
     if secret is None:
         return False
-    marks = {**(secret["metadata"].get("labels") or {}), **(secret["metadata"].get("annotations") or {})}
+    marks = {**(secret["metadata"].get("labels") or {}), **annotations_of(secret)}
     owned = any(owner["kind"] == "ExternalSecret" for owner in owners_of(secret))
     return owned or any(name.startswith("reconcile.external-secrets.io/") for name in marks)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, annotations_of, is_terminating
 from moorage.keystone.addresses import PORT
 from moorage.openstack.kinds import CRON_JOB, DEPLOYMENT, SERVICE
 from moorage.runtime.children import Ensure, Remove, TakeOver
@@ -44,7 +44,7 @@ def with_takeover(state: KeystoneState, actions: Iterable[Action]) -> Iterator[A
 
 
 def _is_inherited(live: JsonObject) -> bool:
-    return APPLIED not in (live["metadata"].get("annotations") or {})
+    return APPLIED not in annotations_of(live)
 
 
 def _kept(state: KeystoneState, action: Ensure, live: JsonObject) -> JsonObject:

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from pydantic import ValidationError
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, text_at
 from moorage.keystone.backend.holds.unparseable import without_spec
 from moorage.keystone.backend.ldap.mounted import mounted_config
 from moorage.keystone.backend.ldap.variant import ca_key, conf_key
@@ -20,7 +20,7 @@ from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import describe, text_at
+from moorage.runtime.parsing import describe
 
 from .backends import AttachedBackend
 from .conf import FederationConfig

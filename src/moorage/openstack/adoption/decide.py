@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Final
 
 from moorage.core.conditions import Condition
-from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, ResourceType, annotations_of, controlled_by, is_terminating
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret_data import secret_bytes
 from moorage.openstack import jobs
@@ -56,7 +56,7 @@ class DatabaseCheck:
             return True
         if current is None:
             return self._owned(SECRET, SUFFIX) is not None
-        inherited = APPLIED not in (current["metadata"].get("annotations") or {})
+        inherited = APPLIED not in annotations_of(current)
         return not inherited and _location(_url_of(current)) != _location(self.connection)
 
     def leftovers(self) -> tuple[Remove, ...]:

@@ -9,7 +9,7 @@ from importlib.resources import files
 from typing import Final
 
 from moorage.core.expansion import literal
-from moorage.core.meta import JsonObject, controlled_by
+from moorage.core.meta import JsonObject, controlled_by, status_of
 from moorage.core.printable import printable
 from moorage.openstack import jobs
 from moorage.openstack.database import connection_env, database_identity
@@ -56,7 +56,7 @@ def findings(job: JsonObject | None, pods: Iterable[JsonObject]) -> str:
     """Return the changes that the Job's newest report lists and how to consent to them, or ""."""
     own = [pod for pod in pods if job is not None and controlled_by(pod, job["metadata"]["uid"])]
     for pod in sorted(own, key=lambda pod: str(pod["metadata"]["creationTimestamp"]), reverse=True):
-        for container in (pod.get("status") or {}).get("containerStatuses") or ():
+        for container in status_of(pod).get("containerStatuses") or ():
             ended = (container.get("state") or {}).get("terminated") or {}
             if ended.get("exitCode") == NEEDS_CONSENT:
                 return _describe(ended.get("message") or "")

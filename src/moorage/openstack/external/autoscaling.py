@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.conditions import find, from_wire
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, annotations_of, status_of
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Autoscaling
@@ -43,7 +43,7 @@ def autoscaler_feature(instance: ServiceInstance, settings: Autoscaling | None, 
 
 def _cannot_scale(autoscaler: JsonObject) -> str:
     """Missing metrics do not count: they are missing during every rollout, and the pods serve regardless."""
-    able = find(from_wire((autoscaler.get("status") or {}).get("conditions")), "AbleToScale")
+    able = find(from_wire(status_of(autoscaler).get("conditions")), "AbleToScale")
     return f"cannot scale: {able.message}" if able is not None and able.status == "False" else ""
 
 
@@ -55,6 +55,6 @@ def autoscaled(deployment: JsonObject, live: JsonObject | None) -> tuple[HandOve
         "annotations": {**deployment["metadata"].get("annotations", {}), _AUTOSCALED: "true"},
     }
     apply = Ensure(DEPLOYMENT, {**deployment, "metadata": metadata, "spec": spec})
-    if live is None or _AUTOSCALED in (live["metadata"].get("annotations") or {}):
+    if live is None or _AUTOSCALED in annotations_of(live):
         return (apply,)
     return (HandOver(DEPLOYMENT, live, {"spec": {"replicas": live["spec"]["replicas"]}}), apply)

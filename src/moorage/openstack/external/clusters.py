@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.core.meta import JsonObject, ResourceType, is_terminating
+from moorage.core.meta import JsonObject, ResourceType, is_terminating, text_at
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Cache, NameRef
 from moorage.runtime.children import Ensure, Remove
-from moorage.runtime.parsing import text_at
 from moorage.runtime.pipeline import Satisfied
 
 from . import kinds

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from moorage.core.conditions import find, from_wire
-from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating, status_of
 from moorage.core.outcome import Waiting
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
@@ -23,7 +23,7 @@ def unmet(type_: str = "Ready") -> Problem:
     """Require a condition to be True."""
 
     def problem(obj: JsonObject) -> str:
-        condition = find(from_wire((obj.get("status") or {}).get("conditions")), type_)
+        condition = find(from_wire(status_of(obj).get("conditions")), type_)
         if condition is None:
             return "has no status yet; check that its operator is running"
         return "" if condition.is_true else f"is not ready: {condition.message or condition.reason}"

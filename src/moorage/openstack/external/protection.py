@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from moorage.core.meta import JsonObject, ResourceType, controlled_by, key_of
+from moorage.core.meta import JsonObject, ResourceType, controlled_by, key_of, value_at
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
-from moorage.runtime.parsing import value_at
 
 from .clusters import SKIP_CLEANUP
 from .kinds import DATABASE

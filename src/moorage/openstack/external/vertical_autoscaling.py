@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from moorage.core.conditions import find, from_wire
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Deployment, VerticalAutoscaling
@@ -52,5 +52,5 @@ def _autoscaler(instance: ServiceInstance, name: str, settings: VerticalAutoscal
 
 def _unsupported(autoscaler: JsonObject) -> str:
     """A missing recommendation does not count: it takes minutes, and the pods serve regardless."""
-    found = find(from_wire((autoscaler.get("status") or {}).get("conditions")), "ConfigUnsupported")
+    found = find(from_wire(status_of(autoscaler).get("conditions")), "ConfigUnsupported")
     return f"is not supported: {found.message}" if found is not None and found.is_true else ""

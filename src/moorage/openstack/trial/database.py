@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
-from moorage.core.meta import JsonObject, controlled_by
+from moorage.core.meta import JsonObject, annotations_of, controlled_by
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes
 from moorage.openstack.database import CONNECTION_SECRET, database_identity, resolve_connection
@@ -108,7 +108,7 @@ def _unrecorded(instance: ServiceInstance, secrets: Secrets, live: Live) -> Conn
     secret = live.get((SECRET.kind, f"{instance.name}-{CONNECTION_SECRET}"))
     if secret is None or not controlled_by(secret, instance.owner.uid):
         return None
-    if APPLIED not in (secret["metadata"].get("annotations") or {}):  # another operator's URL may have another form
+    if APPLIED not in annotations_of(secret):  # another operator's URL may have another form
         return None
 
     url = secret_bytes(secret, "connection").decode(errors="replace")

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 from moorage.core.errors import ExternalError
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.kube.errors import NotFound
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -60,7 +60,7 @@ def owners_among(resources: tuple[JsonObject, ...], instances: frozenset[Key]) -
     """Find the owners on one server, given all instances that point to it."""
     found: dict[tuple[str, str], Key] = {}
     for item in resources:
-        status = item.get("status") or {}
+        status = status_of(item)
         bound = status.get("instance")
         id = status.get(IDS[item["kind"]])
         recorded = [(bound, id), *((way["instance"], way.get("clientID")) for way in status.get("moving") or ())]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import key_source
 from moorage.pocketid.types.api import KIND as API
@@ -25,7 +25,7 @@ HELD_KEYS: Final = "pocketid-held-keys"
 
 def instance_of(obj: JsonObject) -> Iterable[str]:
     """Index a resource by its bound instance and by any instances involved in a move."""
-    status = obj.get("status") or {}
+    status = status_of(obj)
     bound = [status.get("instance"), *(item["instance"] for item in status.get("moving") or ())]
     yield from dict.fromkeys(f"{item['namespace']}/{item['name']}" for item in bound if item)
 

@@ -6,7 +6,7 @@ from collections import Counter
 from datetime import datetime, timedelta
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import (
     ClientUnavailable,
@@ -161,7 +161,7 @@ def _namespaces(ctx: ReconcileContext, instance: JsonObject, ids: set[str]) -> l
     return [
         key_of(item).namespace
         for item in ctx.cache.list(CLIENT.resource)
-        if (item.get("status") or {}).get("clientID") in ids
+        if status_of(item).get("clientID") in ids
         and (there := home_instance(item, instances)) is not None
         and same_server(instance, there)
     ]

@@ -11,7 +11,7 @@ from weakref import WeakKeyDictionary
 
 from moorage.core import conditions
 from moorage.core.health import Verdict, health_of
-from moorage.core.meta import JsonObject, Key, controller_of, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, is_terminating, key_of, status_of
 from moorage.core.pending_edits import without_notice
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
@@ -182,7 +182,7 @@ _CACHES: Final[WeakKeyDictionary[Sessions, ServerCaches]] = WeakKeyDictionary()
 
 def instance_info(instance: JsonObject) -> InstanceInfo:
     spec = instance["spec"]
-    status = instance.get("status") or {}
+    status = status_of(instance)
     ready = conditions.find(conditions.from_wire(status.get("conditions")), READY)
     url = external_address(instance) or status.get("url") or ""
     recorded = status_is_current(instance)
@@ -197,7 +197,7 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
         terminating=is_terminating(instance),
         min_spacing=(spec.get("OIDCClientRotation") or {}).get("minSpacing"),
         last_rotated=status.get("lastRotatedClientSecret"),
-        retains_objects=(instance["metadata"].get("annotations") or {}).get(LEAVE) == "true",
+        retains_objects=annotations_of(instance).get(LEAVE) == "true",
         verdict=health.verdict,
         is_down=health.is_failing and health.reason == "Unreachable",
     )
@@ -211,7 +211,7 @@ def key_source(instance: JsonObject) -> tuple[Key, str]:
     if external is not None:
         ref = external["apiKeySecretRef"]
         return Key(namespace, ref["name"]), ref["key"]
-    stored = (instance.get("status") or {}).get("staticApiKeySecretName")
+    stored = status_of(instance).get("staticApiKeySecretName")
     return Key(namespace, stored or f"{name}{KEY_SUFFIX}"), KEY_TOKEN
 
 

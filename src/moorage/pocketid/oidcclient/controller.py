@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.conditions import ready_reason
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.watches import (
@@ -65,7 +65,7 @@ def _reference_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 def _read(obj: JsonObject) -> object:
     meta = obj["metadata"]
-    status = obj.get("status") or {}
+    status = status_of(obj)
     result = [(item["type"], item["status"], item.get("reason")) for item in status.get("conditions") or ()]
     ids = tuple(status.get(name) for name in ("groupID", "apiID", "resource", "permissions", "instance"))
     return meta.get("generation"), meta.get("deletionTimestamp"), ids, result
@@ -86,7 +86,7 @@ def _claim_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 def _claims(obj: JsonObject) -> object:
     meta = obj["metadata"]
-    status = obj.get("status") or {}
+    status = status_of(obj)
     has = status.get("clientID"), status.get("moving"), status.get("heldBackBy")
     return meta.get("uid"), meta.get("generation"), has, bool(meta.get("deletionTimestamp"))
 

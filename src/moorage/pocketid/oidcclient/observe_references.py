@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from moorage.core import conditions
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, status_of
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import decode_value
 from moorage.kube.errors import NotFound as NoObject
@@ -94,7 +94,7 @@ def _apis(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key,
             continue
         found = _desired_grant(key, api, entry, state.instance)
         if not admits(api, state.key.namespace):
-            disallowed.add((api.get("status") or {}).get("apiID") or "")
+            disallowed.add(status_of(api).get("apiID") or "")
             reason = (
                 f"PocketIDAPI {key} does not allow clients from namespace {state.key.namespace}: see its"
                 " spec.allowedNamespaces"
@@ -115,13 +115,13 @@ def _apis(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key,
 def _api_id(api: JsonObject | None, instance: InstanceInfo | None) -> str | None:
     if api is None or instance_mismatch(api, instance):
         return None
-    return (api.get("status") or {}).get("apiID")
+    return status_of(api).get("apiID")
 
 
 def _desired_grant(key: Key, api: JsonObject, entry: ApiAccess, instance: InstanceInfo | None) -> DesiredGrant | Fault:
     if (reason := instance_mismatch(api, instance)) is not None:
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} {reason}")
-    status = api.get("status") or {}
+    status = status_of(api)
     if not status.get("apiID") or not conditions.is_ready(api):
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} is not ready")
     ids = {item["key"]: item["id"] for item in status.get("permissions") or ()}
@@ -166,7 +166,7 @@ async def _content(ctx: ReconcileContext, namespace: str, source: tuple[str, str
 
 
 def instance_mismatch(obj: JsonObject, instance: InstanceInfo | None) -> str | None:
-    bound = (obj.get("status") or {}).get("instance")
+    bound = status_of(obj).get("instance")
     if not bound or instance is None or Key(bound["namespace"], bound["name"]) == instance.key:
         return None
     return f"belongs to another PocketIDInstance ({bound['namespace']}/{bound['name']})"

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.pocketid.rest.models import nfc
 
 from .ownership import accepts_claims_from, age, is_credible_record, owns_object
@@ -38,7 +38,7 @@ def claims(obj: JsonObject) -> Iterator[str]:
 
 def holder(obj: JsonObject) -> tuple[str, ...]:
     """Index a blocked resource by its blocker, which claims only an ID and would miss a conflict by name."""
-    named = (obj.get("status") or {}).get("heldBackBy")
+    named = status_of(obj).get("heldBackBy")
     return (named,) if named and not is_terminating(obj) else ()
 
 
@@ -110,8 +110,8 @@ def _move_entries(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[
 
 
 def _moving(obj: JsonObject) -> Sequence[JsonObject]:
-    return (obj.get("status") or {}).get("moving") or ()
+    return status_of(obj).get("moving") or ()
 
 
 def _known(obj: JsonObject) -> str | None:
-    return (obj.get("status") or {}).get("clientID")
+    return status_of(obj).get("clientID")

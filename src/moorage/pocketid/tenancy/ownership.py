@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorage.core.meta import JsonObject, is_terminating, key_of
+from moorage.core.meta import JsonObject, is_terminating, key_of, status_of
 
 from .selection import home_instance, is_reached_at, is_ready, same_address, same_server, trusts
 
@@ -18,7 +18,7 @@ def owns_object(
     obj: JsonObject, field: str, instance: JsonObject, instances: Sequence[JsonObject], id: str | None = None
 ) -> bool:
     """Whether a non-terminating resource's status `field` records `id` (any, if None) on the server of `instance`."""
-    recorded = (obj.get("status") or {}).get(field)
+    recorded = status_of(obj).get(field)
     if not recorded:
         return False
     if id not in (None, recorded):

@@ -9,7 +9,7 @@ from typing import Final, TypeAlias
 
 from moorage.core import conditions, names
 from moorage.core.listing import join_limited
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.selectors import from_wire
 from moorage.pocketid.types.references import BoundInstance, LabelSelector
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
@@ -180,7 +180,7 @@ def is_ready(instance: JsonObject) -> bool:
 
 def status_is_current(instance: JsonObject) -> bool:
     """Whether the status refers to the address now in the spec."""
-    status = instance.get("status") or {}
+    status = status_of(instance)
     named = external_address(instance)
     return not named or _normalized(named) == _normalized(status.get("url") or named)
 
@@ -202,7 +202,7 @@ def declared_issuer(instance: JsonObject) -> str:
 
 
 def _addresses(instance: JsonObject) -> set[str]:
-    found = (external_address(instance), (instance.get("status") or {}).get("url"))
+    found = (external_address(instance), status_of(instance).get("url"))
     return {_normalized(text) for text in found if text}
 
 
@@ -222,7 +222,7 @@ def _selected(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | 
 
 
 def bound_key(obj: JsonObject) -> Key | None:
-    bound = (obj.get("status") or {}).get("instance")
+    bound = status_of(obj).get("instance")
     return Key(bound["namespace"], bound["name"]) if bound else None
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from moorage.core.meta import JsonObject, controlled_by, owner_reference, ref_of
+from moorage.core.meta import JsonObject, annotations_of, controlled_by, owner_reference, ref_of
 from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
 from moorage.pocketid.types.user import ApiKey, PocketIDUser
 
@@ -74,7 +74,7 @@ def parse_key_secret(secret: JsonObject, *, foreign: bool) -> KeySecret:
     data = secret.get("data") or {}
     if foreign:
         return KeySecret(name, exists=True, foreign=True)
-    user, held = _read((secret["metadata"].get("annotations") or {}).get(RECORD, ""))
+    user, held = _read(annotations_of(secret).get(RECORD, ""))
     return KeySecret(name, user, held, data, exists=True)
 
 

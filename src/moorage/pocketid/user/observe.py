@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating
 from moorage.core.outcome import Outcome
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
@@ -41,7 +41,7 @@ _WIRE: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 def owner_of_keys(secret: JsonObject) -> Iterator[str]:
     """Index key Secrets by their owner's UID."""
-    if RECORD in (secret["metadata"].get("annotations") or {}):
+    if RECORD in annotations_of(secret):
         yield from (item["uid"] for item in secret["metadata"].get("ownerReferences") or () if item.get("controller"))
 
 

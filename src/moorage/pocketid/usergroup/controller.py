@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
@@ -59,7 +59,7 @@ def _of_user(user: JsonObject, caches: Caches) -> Iterable[Key]:
     """Groups that name the resource, or its user by name or id."""
     yield from _GROUPS_BY_USER(user, caches)
     for field in ("username", "userID"):
-        if called := (user.get("status") or {}).get(field):
+        if called := status_of(user).get(field):
             yield from map(key_of, caches.list(KIND.resource, index=_MEMBER_NAMES.name, value=called.casefold()))
 
 

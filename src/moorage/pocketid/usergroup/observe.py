@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, text_at
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
@@ -30,7 +30,6 @@ from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.types.usergroup import KIND
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.runtime.spec import Finalized
 
 from .decide import OWNERSHIP, decide

@@ -7,9 +7,8 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating
+from moorage.core.meta import JsonObject, Key, ResourceType, annotations_of, is_terminating, status_of, text_at
 from moorage.runtime.cache_reader import Caches
-from moorage.runtime.parsing import text_at
 
 CLUSTERS_NAMESPACE: Final = "c5c3-clusters"
 """The default namespace of the Secrets that register target clusters."""
@@ -58,13 +57,13 @@ class Placement:
         return _referenced(obj, "targetClusterRef")
 
     def is_forced(self, obj: JsonObject) -> bool:
-        return is_terminating(obj) and (obj["metadata"].get("annotations") or {}).get(self.force_release) == "true"
+        return is_terminating(obj) and annotations_of(obj).get(self.force_release) == "true"
 
     def unavailable(self, obj: JsonObject, message: str) -> tuple[Condition, ...]:
         """Overlay the stored conditions with the reason why the target cannot be used."""
         cause = conditions.false(self.condition, UNAVAILABLE, message)
         changed = {"Ready": conditions.aggregate([cause], [cause.type]), cause.type: cause}
-        stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+        stored = conditions.from_wire(status_of(obj).get("conditions"))
         return (*(item for item in stored if item.type not in changed), *reversed(changed.values()))
 
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, text_at, value_at
 from moorage.kube.errors import Forbidden
 from moorage.kube.resources import CORE_EVENTS, PVCS
 from moorage.runtime.context import ReconcileContext
@@ -21,7 +21,6 @@ from moorage.runtime.failures.pod_failures import (
     pod_failure,
     troubled_pods,
 )
-from moorage.runtime.parsing import text_at, value_at
 
 _CREATE_EVENTS: Final = ("FailedCreate",)
 _SETUP_EVENTS: Final = ("FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox")

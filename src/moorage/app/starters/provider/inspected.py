@@ -10,11 +10,11 @@ from moorage.app.starters.blocks import backend_resource, ca_secret, indented, j
 from moorage.app.starters.options import read_certificates
 from moorage.app.starters.parents import Destination, Parent
 from moorage.app.starters.result import Inspected, lint_warnings, printable_errors
+from moorage.core.meta import text_at
 from moorage.core.printable import printable
 from moorage.keystone.backend.federation.sidecar import base_of
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.service import KIND as KEYSTONE
-from moorage.runtime.parsing import text_at
 
 from .flags import ProviderFlags
 from .oidc import OidcStarter, discover

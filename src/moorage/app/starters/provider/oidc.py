@@ -12,7 +12,7 @@ from moorage.app.starters.blocks import header
 from moorage.app.starters.parents import Destination
 from moorage.app.starters.scalars import scalar
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.core.unfilled import placeholder
 from moorage.keystone.backend.federation import claim_names, native_claims
 from moorage.keystone.backend.federation.endpoints import json_object
@@ -21,7 +21,6 @@ from moorage.keystone.backend.oidc import metadata
 from moorage.keystone.backend.oidc.variant import metadata_url
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.types.federation import DEFAULT_SCOPES
-from moorage.runtime.parsing import text_at
 
 from .download import download, network_notes
 from .flags import Claims, ProviderFlags

@@ -10,12 +10,11 @@ from moorage.cinder.workload import pods
 from moorage.cinder.workload.names import BACKUP
 from moorage.core.digest import json_digest
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.runtime.children import Remove
-from moorage.runtime.parsing import value_at
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 from .candidate import TRIAL, Candidate

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorage.core.digest import json_digest
-from moorage.core.meta import Key
+from moorage.core.meta import Key, text_at
 from moorage.keystone.backend import metrics
 from moorage.keystone.backend.adoption import merge, released_files
 from moorage.keystone.backend.adoption.decide import adoption_after
@@ -23,7 +23,6 @@ from moorage.keystone.types.external import API_READY, DOMAINS_SUFFIX, FEDERATIO
 from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.runtime.rules import Unknown
 
 from . import record, web_server

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from moorage.core.meta import status_of, text_at
 from moorage.keystone.backend.ca_bundles import UnusableBundle, certificates
 from moorage.keystone.backend.observe_files import data_of
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 
 from .metadata import CA_KEY
 
@@ -35,7 +35,7 @@ def _of_other_backends(ctx: ReconcileContext, backend: KeystoneIdentityBackend) 
             continue
         if text_at(obj, "spec", "keystoneRef", "name") != backend.spec.keystone_ref.name:
             continue
-        if "accepted" not in (obj.get("status") or {}):
+        if "accepted" not in status_of(obj):
             continue  # it may not be served, and then adds nothing to the file
         if secret := text_at(obj, "spec", "oidc", "caBundleSecretRef", "name"):
             yield from _declared(ctx, namespace, secret)

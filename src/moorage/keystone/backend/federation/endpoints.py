@@ -8,11 +8,10 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.backend.oidc.variant import metadata_url
 from moorage.keystone.backend.saml.metadata import sign_on_url
 from moorage.keystone.types.federation import Oidc, OidcEndpoints, Saml
-from moorage.runtime.parsing import text_at
 
 from .served import ServedFiles
 from .sidecar import FLOWS, REDIRECT_PATH, base_of

@@ -14,10 +14,10 @@ from urllib.parse import quote
 import structlog
 
 from moorage.core.health import Check, Result
+from moorage.core.meta import text_at
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, Reply, UnusableRoots
 from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT
-from moorage.runtime.parsing import text_at
 
 from .endpoints import POST, Client, Endpoint, Role, json_object
 from .metadata_cache import HINT

@@ -7,12 +7,11 @@ from dataclasses import dataclass
 from typing import Final
 
 from moorage.core.digest import json_digest
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 from moorage.keystone.backend.saml.variant import IDP_METADATA, SP_CERTIFICATE, SP_KEY
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.runtime.parsing import text_at
 
 from .sidecar import data_key, federated, provider_name
 

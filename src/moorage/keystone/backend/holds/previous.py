@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import product
 
+from moorage.core.meta import text_at
 from moorage.keystone.backend.edits import renames
 from moorage.keystone.backend.federation.authorities import served_authorities
 from moorage.keystone.backend.federation.metadata import CA_KEY, origin, source_of
@@ -29,7 +30,6 @@ from moorage.keystone.backend.saml.variant import pair_secret
 from moorage.keystone.key_pair import CERTIFICATE, KEY
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 
 from .identity_gate import accepted_backend
 from .removals import with_fields, with_narrower_rules, with_shorter_sessions, without_removed_clients

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
 from moorage.core.health import Check, Result
-from moorage.core.meta import Key
+from moorage.core.meta import Key, text_at
 from moorage.keystone.backend.federation import observe_provider as provider
 from moorage.keystone.backend.federation.endpoints import Endpoint, Role
 from moorage.keystone.backend.federation.observe_provider import Endpoints
@@ -25,7 +25,6 @@ from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 
 from .causes import INPUT_PENDING, PROVIDER_REJECTS
 from .previous import previous_of

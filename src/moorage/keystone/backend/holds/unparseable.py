@@ -7,7 +7,7 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, status_of
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend, Status
 from moorage.schema.model import StoredCondition
 
@@ -17,7 +17,7 @@ _PLACEHOLDER: Final = {"keystoneRef": {"name": "unknown"}, "domain": {"name": "u
 def without_spec(obj: JsonObject) -> KeystoneIdentityBackend:
     """Keep the metadata and valid conditions, with a placeholder spec. Deletion is paused, so it is not terminating."""
     conditions = []
-    for item in (obj.get("status") or {}).get("conditions") or ():
+    for item in status_of(obj).get("conditions") or ():
         with suppress(ValidationError):
             conditions.append(StoredCondition.model_validate(item))
     backend = KIND.parse({"metadata": {**obj["metadata"], "deletionTimestamp": None}, "spec": _PLACEHOLDER})

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, controlled_by, is_terminating, key_of
+from moorage.core.meta import JsonObject, controlled_by, is_terminating, key_of, text_at
 from moorage.keystone.types.service import Keystone
 from moorage.kube.errors import Forbidden
 from moorage.openstack.external.feature import Feature, Need, unmet
@@ -19,7 +19,6 @@ from moorage.openstack.external.secret_store import push_secret
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.types import SecretStoreRef
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 from moorage.runtime.pipeline import Satisfied
 
 from .repository import created_at, version_of

@@ -15,7 +15,7 @@ from datetime import datetime
 from typing import Final
 
 from moorage.core import cron
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, annotations_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.service.manifests import credential_migrate
@@ -192,7 +192,7 @@ def _staged(state: KeystoneState, found: _Repository) -> Plan | None:
 
 def _satisfied(found: _Repository) -> Satisfied:
     assert found.live is not None
-    rotated = ROTATED_AT in (found.live["metadata"].get("annotations") or {})
+    rotated = ROTATED_AT in annotations_of(found.live)
     keys = keys_of(found.live)
     text = f"{len(keys)} keys, primary {primary(keys)}; "
     if found.settings.suspend:

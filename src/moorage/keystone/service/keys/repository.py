@@ -16,7 +16,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from moorage.core import cron
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, annotations_of
 from moorage.core.secret_data import secret_bytes
 from moorage.keystone.types.service import KeystoneSpec
 
@@ -103,7 +103,7 @@ def rotated_at(secret: JsonObject) -> datetime:
 
 def written_at(secret: JsonObject) -> datetime:
     """Return when the operator last changed the keys, or the epoch if that is not recorded."""
-    annotations = secret["metadata"].get("annotations") or {}
+    annotations = annotations_of(secret)
     return cron.moment(annotations.get(WRITTEN_AT)) or cron.moment(annotations.get(ROTATED_AT)) or cron.EPOCH
 
 
@@ -158,7 +158,7 @@ class Discard:
 
 def staged_step(repository: JsonObject, staging: JsonObject, max_keys: int) -> Commit | Discard:
     """Commit the staged keys only if they keep the current primary and promote the current key 0."""
-    origin = (staging["metadata"].get("annotations") or {}).get(ROTATES)
+    origin = annotations_of(staging).get(ROTATES)
     if origin != version_of(repository):
         return Discard("it belongs to another version of the repository")
     staged = keys_of(staging)

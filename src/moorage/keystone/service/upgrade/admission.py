@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from moorage.core.meta import text_at
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack.releases import DOWNGRADE, FORCE_TAG, major_of_tag, tag_upgrade_fault
-from moorage.runtime.parsing import text_at
 from moorage.schema.fielderror import invalid
 from moorage.schema.review import Review, Verdict
 

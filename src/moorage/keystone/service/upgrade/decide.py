@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, status_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.service import connections, manifests
 from moorage.keystone.service.plan import Plan
@@ -73,5 +73,5 @@ def _migrate(state: KeystoneState, job: JsonObject, reasons: JobReasons) -> Sati
 def _remove_other_jobs(state: KeystoneState, *kept: str) -> Plan | None:
     """Remove outdated records, but let a running migration finish: MySQL cannot roll back schema changes."""
     found = [progress.owned(state, JOB, suffix) for suffix in SCHEMA_JOBS if suffix not in kept]
-    idle = [job for job in found if job and not is_terminating(job) and not (job.get("status") or {}).get("ready")]
+    idle = [job for job in found if job and not is_terminating(job) and not status_of(job).get("ready")]
     return Plan("Database", tuple(Remove(JOB, job) for job in idle)) if idle else None

@@ -12,13 +12,12 @@ from pydantic import ValidationError
 from moorage.core import names
 from moorage.core.edits import held_warnings
 from moorage.core.invisible import has_invisible
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.core.quantity import parse_quantity
 from moorage.pocketid.rest.version import tag_of
 from moorage.pocketid.types.instance import SETTINGS_BLOCKS, PocketIDInstance, Spec
 from moorage.pocketid.types.instance_deployment import Persistence, Sensitive, TrustedProxies
 from moorage.pocketid.validation import duplicates
-from moorage.runtime.parsing import value_at
 from moorage.schema.crd.generate import schema_of
 from moorage.schema.fielderror import FieldError, forbidden, invalid, not_supported, required
 from moorage.schema.model import Model

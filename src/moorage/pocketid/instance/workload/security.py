@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.pocketid.types.instance import PocketIDInstance, Spec
-from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, forbidden
 
 UID: Final = 1000

@@ -12,11 +12,10 @@ from moorage.core.edits import (
     is_forced,
     revision_of,
 )
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, annotations_of, text_at, value_at
 from moorage.core.outcome import Outcome, Stalled, Waiting
 from moorage.pocketid.instance.state import InstanceState, RetainClaim, WorkloadState
 from moorage.runtime.drift import APPLIED
-from moorage.runtime.parsing import text_at, value_at
 
 from . import ldap, pods, security
 from .children import DATA, ENCRYPTION_KEY, name_of
@@ -46,7 +45,7 @@ def is_takeover(state: InstanceState, deployed: WorkloadState) -> bool:
     live = _workload(state, deployed)
     status = state.instance.status
     if live is not None:
-        return APPLIED not in (live["metadata"].get("annotations") or {})
+        return APPLIED not in annotations_of(live)
     return bool(status.version or status.static_api_key_secret_name) and not status.encryption_key_secret_name
 
 

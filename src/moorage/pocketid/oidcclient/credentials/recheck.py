@@ -8,7 +8,7 @@ from datetime import datetime
 
 from moorage.core import conditions
 from moorage.core.cron import EPOCH, moment
-from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating, key_of, status_of
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import instance_info
@@ -62,10 +62,10 @@ async def _rotations(ctx: ReconcileContext, instance: Key) -> AsyncIterator[str 
         if recorded := client["status"].get("credentials"):
             key = Key(client["metadata"]["namespace"], recorded["secretName"])
             secret = ctx.cache.peek(SECRETS, key)
-            if secret is not None and SCHEDULED_AT in (secret["metadata"].get("annotations") or {}):
+            if secret is not None and SCHEDULED_AT in annotations_of(secret):
                 secret = await ctx.read(SECRETS, key)
             if secret is not None and controlled_by(secret, client["metadata"]["uid"]):
-                yield (secret["metadata"].get("annotations") or {}).get(SCHEDULED_AT)
+                yield annotations_of(secret).get(SCHEDULED_AT)
 
 
 def _clients_of(ctx: ReconcileContext, instance: Key) -> list[JsonObject]:
@@ -87,7 +87,7 @@ def _older_secret_is_due(state: ClientState, clients: Sequence[JsonObject]) -> b
 
 def _newest_secret_time(obj: JsonObject) -> datetime:
     """Use Pocket-ID's creation time, because a user could backdate the Secret's annotation to win every slot."""
-    secrets = (obj.get("status") or {}).get("secrets")
+    secrets = status_of(obj).get("secrets")
     return moment(secrets[-1]["created"] if secrets else None) or EPOCH
 
 

@@ -14,7 +14,7 @@ from typing import Final
 
 from moorage.core import json as wire
 from moorage.core.cron import EPOCH, moment
-from moorage.core.meta import JsonObject, Key, Ref, controlled_by, owner_reference, owners_of
+from moorage.core.meta import JsonObject, Key, Ref, annotations_of, controlled_by, owner_reference, owners_of
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import decode_value
 from moorage.core.timestamps import format_timestamp
@@ -129,7 +129,7 @@ def _value(secret: JsonObject, client: PocketIDOIDCClient) -> SecretText | None:
 
 def _value_key(secret: JsonObject, client: PocketIDOIDCClient) -> str:
     """Prefer the recorded key name, because the spec may have reassigned it."""
-    if name := _annotations(secret).get(VALUE_KEY):
+    if name := annotations_of(secret).get(VALUE_KEY):
         return name
     recorded = client.status.credentials
     if recorded and recorded.client_secret_key and recorded.secret_name == secret["metadata"]["name"]:
@@ -138,14 +138,9 @@ def _value_key(secret: JsonObject, client: PocketIDOIDCClient) -> str:
 
 
 def _history(secret: JsonObject) -> History:
-    found = _annotations(secret)
+    found = annotations_of(secret)
     fingerprint = SecretFingerprint.parse(found.get(MARK, ""))
     return History(found.get(ROTATED_AT), found.get(SCHEDULED_AT), fingerprint, found.get(ROTATED_FOR))
-
-
-def _annotations(secret: JsonObject) -> Mapping[str, str]:
-    found: Mapping[str, str] = secret["metadata"].get("annotations") or {}
-    return found
 
 
 def _decoded(text: str | None) -> SecretText | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.pocketid.lifecycle.client_factory import (
     ClientUnavailable,
     build_client,
@@ -100,7 +100,7 @@ def _pending_owner(ctx: ReconcileContext, state: ClientState, obj: JsonObject, i
     item = ctx.cache.get(KIND.resource, key)
     if item is None or item["metadata"]["uid"] != uid or uid == obj["metadata"]["uid"] or is_terminating(item):
         return None
-    status = item.get("status") or {}
+    status = status_of(item)
     bound = status.get("instance") or {}
     recorded = (bound.get("namespace"), bound.get("name")) == (state.instance.key.namespace, state.instance.key.name)
     return str(key) if not recorded or status.get("clientID") in (None, id) else None

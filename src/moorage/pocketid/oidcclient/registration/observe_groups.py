@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from moorage.core import conditions
-from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of, text_at
 from moorage.core.pause import is_paused
 from moorage.pocketid.lifecycle.client_factory import ServerCache
 from moorage.pocketid.oidcclient.observe_references import instance_mismatch
@@ -23,7 +23,6 @@ from moorage.pocketid.types.oidcclient import GROUP_FINALIZER
 from moorage.pocketid.types.usergroup import CLIENT_NOT_FOUND
 from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import text_at
 
 from .decide_config import OPENING
 from .observe import unknown
@@ -65,7 +64,7 @@ def _listing_group_vanished(ctx: ReconcileContext, state: ClientState, instance:
     if status.groups_vanished or GROUP_FINALIZER not in state.client.metadata.finalizers:
         return bool(status.groups_vanished)
     staying = (item for item in ctx.cache.list(USER_GROUP.resource) if _may_list(item, state, instance))
-    known = {(item.get("status") or {}).get("groupID") for item in staying}
+    known = {status_of(item).get("groupID") for item in staying}
     recorded = status.allowed_user_group_ids
     return not recorded or not known.issuperset(recorded)
 
@@ -224,7 +223,7 @@ async def _declared_group(ctx: ReconcileContext, state: ClientState, key: Key, g
         return Fault(NOT_FOUND, f"PocketIDUserGroup {key} {ctx.cache.absence(USER_GROUP.resource, key)}")
     if (reason := instance_mismatch(group, state.instance)) is not None:
         return Fault("ReconcileError", f"PocketIDUserGroup {key} {reason}")
-    if not (id := (group.get("status") or {}).get("groupID")):
+    if not (id := status_of(group).get("groupID")):
         return _not_ready(key)
     if not await groups.has(id):
         return Fault(NOT_FOUND, f"the group of PocketIDUserGroup {key} is gone from Pocket-ID")
@@ -237,5 +236,5 @@ async def _listing_group_id(ctx: ReconcileContext, state: ClientState, name: str
     group = ctx.cache.get(USER_GROUP.resource, Key(namespace, plain))
     if group is None or instance_mismatch(group, state.instance) is not None:
         return ""
-    id = (group.get("status") or {}).get("groupID") or ""
+    id = status_of(group).get("groupID") or ""
     return id if id and await groups.has(id) else ""
