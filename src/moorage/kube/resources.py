@@ -27,9 +27,6 @@ PDBS: Final = ResourceType("policy", "v1", "PodDisruptionBudget", "poddisruption
 NETWORK_POLICIES: Final = ResourceType("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies")
 
 CLUSTER_ROLES: Final = ResourceType("rbac.authorization.k8s.io", "v1", "ClusterRole", "clusterroles", namespaced=False)
-CLUSTER_ROLE_BINDINGS: Final = ResourceType(
-    "rbac.authorization.k8s.io", "v1", "ClusterRoleBinding", "clusterrolebindings", namespaced=False
-)
 
 CRDS: Final = ResourceType(
     "apiextensions.k8s.io", "v1", "CustomResourceDefinition", "customresourcedefinitions", namespaced=False

@@ -6,7 +6,8 @@ import pytest
 from tests.delegation.harness import running_service
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 
-from moorage.delegation.grants.sweep import BATCH_INTERVAL, DIRECTORY_GRACE, PASS_INTERVAL, sweep_grants
+from moorage.delegation.grants.grace import MISSING_GRACE
+from moorage.delegation.grants.sweep import BATCH_INTERVAL, PASS_INTERVAL, sweep_grants
 from moorage.delegation.maintenance import maintain
 
 
@@ -41,7 +42,7 @@ async def test_only_deletions_disable_an_unused_grant_and_only_after_a_day(servi
     await maintain(service.ctx)
     assert {await service.state(grant) for grant in grants.values()} == {"enabled"}
 
-    advance(DIRECTORY_GRACE + 1)
+    advance(MISSING_GRACE + 1)
     await maintain(service.ctx)
     assert [await service.state(grant) for grant in grants.values()] == [
         "grantor_disabled", "role_lost", "enabled", "enabled",
@@ -75,7 +76,7 @@ async def test_a_directory_user_must_stay_missing_for_a_day(static, advance):
     hidden.add("alice")
     assert await state_after(0) == await state_after(PASS_INTERVAL) == "enabled"
     hidden.clear()
-    assert await state_after(DIRECTORY_GRACE) == "enabled"
+    assert await state_after(MISSING_GRACE) == "enabled"
     hidden.add("alice")
     assert await state_after(PASS_INTERVAL) == "enabled"
-    assert await state_after(DIRECTORY_GRACE) == "grantor_disabled"
+    assert await state_after(MISSING_GRACE) == "grantor_disabled"

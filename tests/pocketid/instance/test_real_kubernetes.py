@@ -16,7 +16,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.outcome import Done, Failed
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CONFIG_MAPS, CRDS, PVCS, SECRETS, STATEFUL_SETS
+from moorage.kube.resources import CLUSTER_ROLES, CONFIG_MAPS, CRDS, PVCS, SECRETS, STATEFUL_SETS
 from moorage.pocketid.instance.workload.kinds import HTTP_ROUTES
 from moorage.pocketid.types.instance import KIND
 from moorage.runtime.install import rbac
@@ -86,7 +86,8 @@ async def _grant(client: Client, user: str) -> None:
     named = {item["kind"]: item for item in rbac(KINDS, RULES) if item["metadata"]["name"] == "moorage-operator"}
     subject = {"kind": "User", "name": user, "apiGroup": "rbac.authorization.k8s.io"}
     await client.apply(CLUSTER_ROLES, named["ClusterRole"])
-    await client.apply(CLUSTER_ROLE_BINDINGS, {**named["ClusterRoleBinding"], "subjects": [subject]})
+    bindings = CLUSTER_ROLES._replace(kind="ClusterRoleBinding", plural="clusterrolebindings")
+    await client.apply(bindings, {**named["ClusterRoleBinding"], "subjects": [subject]})
 
 
 async def _small(env: Harness) -> None:

@@ -13,7 +13,7 @@ from moorage.pocketid.rest.listings import Listing
 from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
 from moorage.pocketid.rest.models import GroupName
 from moorage.pocketid.rest.pagination import Paged, list_all
-from moorage.pocketid.rest.parsing import group_name_of
+from moorage.pocketid.rest.parsing import group_of
 from moorage.pocketid.rest.requests import RestResponse
 
 MIB = 1 << 20
@@ -134,7 +134,7 @@ class SlowServer:
         )
 
     async def list(self) -> tuple[GroupName, ...]:
-        return await list_all(self, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        return await list_all(self, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
 
 
 async def test_concurrent_reads_share_the_budget() -> None:

@@ -15,7 +15,7 @@ from moorage.pocketid.rest.client import InvalidResponse, PocketID
 from moorage.pocketid.rest.errors import TooLarge
 from moorage.pocketid.rest.memory_budget import PAGE_SIZES, MemoryBudget
 from moorage.pocketid.rest.pagination import Paged, list_all, pattern
-from moorage.pocketid.rest.parsing import group_name_of
+from moorage.pocketid.rest.parsing import group_of
 from moorage.pocketid.rest.requests import RestResponse
 
 
@@ -87,7 +87,7 @@ async def test_changing_list_has_no_duplicates_or_fails(count: int, moves: dict[
     server = ChangingServer([f"r{number}" for number in range(count)], moves)
     untouched = {f"r{number}" for number in range(count)}
     try:
-        rows = await list_all(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        rows = await list_all(server, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
     except InvalidResponse:
         assert moves
         return
@@ -124,7 +124,7 @@ async def test_malformed_page_is_an_invalid_response(answer: Any) -> None:
             return RestResponse(200, {}, answer)
 
     with pytest.raises(InvalidResponse):
-        await list_all(Odd(), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(Odd(), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
 
 
 class PageLimitedServer(ChangingServer):
@@ -151,7 +151,7 @@ async def test_oversized_page_lowers_the_remembered_page_size(
     server = PageLimitedServer([f"r{number}" for number in range(250)], most)
     for wasted in (refused, 0):
         server.request_count = 0
-        rows = await list_all(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        rows = await list_all(server, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
         assert {row.id for row in rows} == set(server.rows)
         assert server.request_count == pages + wasted
 
@@ -173,7 +173,7 @@ class SizeLimitedServer(ChangingServer):
     async def read(self) -> int:
         """Read all rows, and return the number of requests."""
         self.request_count = 0
-        rows = await list_all(self, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        rows = await list_all(self, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
         assert {row.id for row in rows} == set(self.rows)
         return self.request_count
 
@@ -195,25 +195,25 @@ async def test_search_does_not_change_the_page_size() -> None:
     server = SizeLimitedServer([f"r{number}" for number in range(50)], 1 << 18)
     await server.read()
     server.rows, rows = ["r1"], server.rows
-    await list_all(server, Paged("find", "/rows", "name", "r1"), group_name_of)  # type: ignore[arg-type]
+    await list_all(server, Paged("find", "/rows", "name", "r1"), group_of)  # type: ignore[arg-type]
     server.rows = rows
     assert await server.read() == 2
 
 
 async def test_single_oversized_row_is_an_error() -> None:
     with pytest.raises(TooLarge):
-        await list_all(PageLimitedServer(["r"], 0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(PageLimitedServer(["r"], 0), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
 
 
 async def test_endless_list_is_an_error() -> None:
     with pytest.raises(InvalidResponse, match="does not end"):
-        await list_all(EndlessServer(0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(EndlessServer(0), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
 
 
 async def test_list_over_the_memory_limit_is_an_error() -> None:
     """Any user can point an instance at their own server, so the total of all pages is limited too."""
     with pytest.raises(InvalidResponse, match="more than 64 MiB of memory"):
-        await list_all(EndlessServer(8 << 20), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(EndlessServer(8 << 20), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
 
 
 async def test_response_that_would_expand_past_the_limit_is_not_decoded(

@@ -79,7 +79,6 @@ _READERS = [
     parsing.client_of,
     parsing.grant_of,
     parsing.group_of,
-    parsing.group_name_of,
     parsing.holder_of,
     parsing.created_api_key_of,
     parsing.created_client_of,

@@ -13,7 +13,6 @@ from typing import Final
 from moorage.delegation.context import Context
 from moorage.delegation.store.base import Transaction, transact
 
-from .grace import MISSING_GRACE
 from .lifecycle import check_grants
 from .models import Grant
 from .repository import ALL_GRANTS, IN_GRACE
@@ -21,7 +20,6 @@ from .repository import ALL_GRANTS, IN_GRACE
 BATCH_INTERVAL: Final = 40
 """Seconds. Just below the maintenance interval, so that one node sweeps in each round and more nodes add no load."""
 PASS_INTERVAL: Final = 3600
-DIRECTORY_GRACE: Final = MISSING_GRACE
 _GRACE_BATCH_SIZE: Final = 100
 
 

@@ -25,7 +25,6 @@ from .models import (
     CreatedSecret,
     Grant,
     Group,
-    GroupName,
     Holder,
     ScimProvider,
     User,
@@ -96,10 +95,6 @@ def created_secret_of(response: Any) -> CreatedSecret:
 
 def scim_provider_of(body: Any) -> ScimProvider:
     return _parse(ScimProvider, body)
-
-
-def group_name_of(body: Any) -> GroupName:
-    return _parse(GroupName, body)
 
 
 def group_of(body: Any) -> Group:
