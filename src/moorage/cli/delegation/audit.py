@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 import re
-from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, datetime, timedelta
+from functools import partial
 from operator import itemgetter
 from pathlib import Path
 from typing import Final
@@ -82,8 +82,8 @@ def audit(
     \b
     Example:  moorage delegation audit --grant GRANT_ID --config delegation.conf
     """
-    from moorage.delegation.audit.coverage import Coverage
-    from moorage.delegation.audit.reader import Period, involved_ids, read_events
+    from moorage.delegation.audit.reader import Period
+    from moorage.delegation.audit.search import search_events
     from moorage.delegation.config import load_config
     from moorage.delegation.master_key import MasterKey
 
@@ -100,20 +100,8 @@ def audit(
     if config.spiffe and filters.get("client", "").startswith("/"):  # as the table shows it
         filters["client"] = f"spiffe://{config.spiffe.trust_domain}{filters['client']}"
 
-    def search(required: set[str]) -> tuple[list[JsonObject], set[str], Coverage]:
-        """Return the matching events, and the required IDs that any event has."""
-        coverage = Coverage()
-        matching: deque[JsonObject] = deque(maxlen=limit or None)
-        logged = set()
-
-        for event in read_events(
-            directories or [config.delegation.audit_directory], key, Period(since, until), coverage
-        ):
-            found = required & involved_ids(event)
-            logged |= found
-            if found == required:
-                matching.append(event)
-        return list(matching), logged, coverage
+    period = Period(since, until)
+    search = partial(search_events, directories or [config.delegation.audit_directory], key, period, limit=limit)
 
     # The log comes first, so that IDs need no Keystone, and still work for what was deleted.
     matching, logged, coverage = search(set(filters.values()))
@@ -121,8 +109,7 @@ def audit(
     if resolved := _resolve_names(unlogged, os_cloud, config.oauth2.public_endpoint):
         matching, _, coverage = search(set((filters | resolved).values()))
 
-    retained = max(coverage.kept_from.values(), default=date.min).isoformat()
-    if not (since or until) and (missing := [name for name in coverage.incomplete_segments() if name >= retained]):
+    if not (since or until) and (missing := coverage.unexplained_segments()):
         click.echo(f"warning: files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl", err=True)
     if filters and not matching:
         click.echo("No events match.", err=True)

@@ -89,6 +89,11 @@ class Coverage:
         known = sorted(at for at in self.expected if since is None or at.time >= since)
         return list(dict.fromkeys(at.segment for at in known if not self._segments[at.segment].has(at.seq)))
 
+    def unexplained_segments(self) -> list[str]:
+        """The incomplete segments that retention has not deleted."""
+        retained = max(self.kept_from.values(), default=date.min).isoformat()
+        return [name for name in self.incomplete_segments() if name >= retained]
+
     def losses(self, since: datetime) -> Iterator[str]:
         """Describe each missing part of the log that may hold a change made after `since`."""
         for directory, day in self.kept_from.items():
