@@ -32,7 +32,7 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
 from moorage.pocketid.rest.client import PocketID, Server
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))
@@ -104,7 +104,7 @@ async def eventually(what: str, check: Callable[[], Awaitable[bool]]) -> None:
 
 async def create(env: Environment) -> None:
     """Apply the example with this run's address and a short rotation overlap."""
-    for manifest in manifests.read([str(EXAMPLE)]):
+    for manifest in manifest_files.read([str(EXAMPLE)]):
         document = manifest.object
         match document["kind"]:
             case "Secret":

@@ -16,7 +16,7 @@ from moorage.cinder import SYSTEM, catalog
 from moorage.cinder.backend.admission import ADMISSION as BACKEND
 from moorage.cinder.service import invariants
 from moorage.cinder.service.admission import ADMISSION as SERVICE
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import lint
 from moorage.schema import Review
 from moorage.schema.fielderror import INDEX
@@ -90,7 +90,9 @@ def test_the_index_finds_every_sibling_that_matters(folder):
 
 
 def test_lint_ignores_status_and_defaults_two_fields():
-    result = lint([(item.file, item.document, item.object) for item in manifests.read([str(PRINTED)])], (), [BACKEND])
+    result = lint(
+        [(item.file, item.document, item.object) for item in manifest_files.read([str(PRINTED)])], (), [BACKEND]
+    )
     assert result.findings == ()
     nfs, rbd = result.admitted
     assert "status" not in nfs

@@ -19,7 +19,7 @@ from moorage.keystone import KINDS
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 BACKEND = Key("openstack", "planetexpress")
 BACKENDS = KINDS[1].resource
@@ -45,7 +45,7 @@ def declare(server: Embedded, conditions: list[JsonObject]) -> None:
                 await client.apply(resources.CRDS, kind.crd())
             ours = {kind.kind: kind.resource for kind in KINDS}
             known = {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS, **ours}
-            for item in manifests.read([str(EXAMPLE)]):
+            for item in manifest_files.read([str(EXAMPLE)]):
                 await client.apply(known[item.kind], item.object)
             status = {"status": {"observedGeneration": 1, "conditions": conditions}}
             await client.patch(BACKENDS, BACKEND, status, subresource="status")

@@ -12,13 +12,13 @@ from moorage.app.lint import lint_manifests
 from moorage.app.starters import STARTERS, starter_file
 from moorage.app.systems import KINDS
 from moorage.core.unfilled import MARKER
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 CEPH_KEY = base64.b64encode(struct.pack("<HIIH", 1, 1, 0, 16) + bytes(range(16))).decode()
 
 
 def findings(text):
-    result = lint_manifests(manifests.parsed(text, "starter"), ())
+    result = lint_manifests(manifest_files.parsed(text, "starter"), ())
     assert result.objects == 1
     return result.findings
 

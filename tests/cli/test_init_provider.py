@@ -18,7 +18,7 @@ from moorage.cli.init import command
 from moorage.core.errors import ExternalError, InputError
 from moorage.keystone.backend.federation.mapping_trial import try_backend
 from moorage.keystone.types.backend import KIND
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 SECRET = 'no: "#1'
 ROLE = ("--project", "demo", "--group")
@@ -75,7 +75,7 @@ def written():
 
 def spec(text=""):
     """The admitted backend. The only accepted warning is about the server's loopback address."""
-    result = lint_manifests(manifests.parsed(text or written(), "backend"), ())
+    result = lint_manifests(manifest_files.parsed(text or written(), "backend"), ())
     assert [item for item in result.findings if "loopback" not in item.message] == []
     return KIND.parse(result.admitted[0]).spec
 
@@ -115,7 +115,7 @@ def test_redirect_uri_comes_from_the_folders_keystone(provider):
     )
 
     assert "https://cloud.test/identity/v3/OS-FEDERATION/redirect_uri" in provider.init()
-    assert lint_manifests(manifests.read(["cloud"]), ()).valid()
+    assert lint_manifests(manifest_files.read(["cloud"]), ()).valid()
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,7 @@ from moorage.keystone.importing.federation import Provider
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KIND
 from moorage.render.ini import encode, render_ini
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 PASSWORD = "hunter2-xyzzy"
 BASE = f"""[identity]
@@ -44,7 +44,7 @@ def imported(folder, text, name="keystone.corp.conf", provider=OIDC):
 
 
 def written(result):
-    return manifests.parsed("---\n".join(files_of({"": result}).values()), "out")
+    return manifest_files.parsed("---\n".join(files_of({"": result}).values()), "out")
 
 
 def blocked(result):

@@ -15,7 +15,7 @@ from moorage.cinder.workload.names import BACKEND_LABEL
 from moorage.core.meta import Key
 from moorage.kube import resources
 from moorage.kube.client import Client
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 TYPES = {kind.kind: kind.resource for kind in KINDS} | {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS}
 
@@ -27,7 +27,8 @@ def owners(served):
             await client.apply(resources.CRDS, kind.crd())
         paths = [EXAMPLE, EXAMPLE.parent / "cinder/40-cinder.yaml", EXAMPLE.parent / "cinder-backends"]
         return {
-            item.kind: await client.apply(TYPES[item.kind], item.object) for item in manifests.read(map(str, paths))
+            item.kind: await client.apply(TYPES[item.kind], item.object)
+            for item in manifest_files.read(map(str, paths))
         }
 
     found = call(served, declare)

@@ -18,7 +18,7 @@ from moorage.core.meta import JsonObject
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 NOT_READY = [
     condition("DomainReady", "False", "AdminSecretUnavailable", "admin Secret keystone-admin does not exist"),
@@ -122,7 +122,7 @@ def test_diff_shows_changes_and_digests_instead_of_secrets(moorage: Run, served:
     declare(served, READY)
     same = moorage("diff", EXAMPLE, "--kubeconfig", served.kubeconfig)
     assert (same.returncode, same.stdout) == (0, "")
-    objects = [item.object for item in manifests.read([str(EXAMPLE)])]
+    objects = [item.object for item in manifest_files.read([str(EXAMPLE)])]
     objects[2]["stringData"]["password"] = "better-news"
     objects[4]["spec"]["ldap"]["suffix"] = "dc=other"
     (tmp_path / "new.yaml").write_text(yaml.safe_dump_all(objects))
@@ -139,7 +139,7 @@ def test_diff_shows_changes_and_digests_instead_of_secrets(moorage: Run, served:
 
 def test_diff_names_the_refused_document_and_shows_the_others(moorage: Run, served: Embedded, tmp_path: Path) -> None:
     declare(served, READY)
-    objects = [item.object for item in manifests.read([str(EXAMPLE)])]
+    objects = [item.object for item in manifest_files.read([str(EXAMPLE)])]
     objects[2]["stringData"]["password"] = "better-news"
     objects[4]["spec"]["ldap"]["url"] = "gopher://nowhere"
     (tmp_path / "new.yaml").write_text(yaml.safe_dump_all(objects))

@@ -12,7 +12,7 @@ from tests.secret_table import CANARY, SECRETS
 from moorage.app.systems import KINDS
 from moorage.core.meta import Key
 from moorage.kube import resources
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 TYPES = {kind.kind: kind.resource for kind in KINDS} | {"ConfigMap": resources.CONFIG_MAPS, "Secret": resources.SECRETS}
 INI = "".join(f"{name} = {value}\n" for name, value in SECRETS.items())
@@ -20,7 +20,7 @@ INI = "".join(f"{name} = {value}\n" for name, value in SECRETS.items())
 
 def example(options, namespace="openstack"):
     """The LDAP example, with the options in its Keystone, a ConfigMap and the annotations of a Secret."""
-    objects = [item.object for item in manifests.read([str(EXAMPLE)]) if item.kind != "Namespace"]
+    objects = [item.object for item in manifest_files.read([str(EXAMPLE)]) if item.kind != "Namespace"]
     by_kind = {obj["kind"]: obj for obj in objects}
     by_kind["Keystone"]["spec"]["plugins"] = [{"name": "extra", "configSection": "extra", "config": options}]
     by_kind["Secret"]["metadata"]["annotations"] = {"copy": CANARY}
@@ -55,7 +55,7 @@ def run(moorage, cluster, tmp_path):
     invalid = example(SECRETS)
     backend = next(obj for obj in invalid if obj["kind"] == "KeystoneIdentityBackend")
     backend["spec"]["ldap"]["url"] = f"ldpa://reader:{CANARY}@127.0.0.1"
-    [volumes] = (item.object for item in manifests.read([str(EXAMPLE.parent / "cinder-backends" / "nfs.yaml")]))
+    [volumes] = (item.object for item in manifest_files.read([str(EXAMPLE.parent / "cinder-backends" / "nfs.yaml")]))
     volumes["spec"]["extraOptions"] = {"san_password": SECRETS["password"]}
 
     files = {

@@ -13,7 +13,7 @@ from tests.conformance.verdicts import ROOT, AdmissionServer
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
 from moorage.keystone import ADMISSIONS
 from moorage.keystone.types.backend import KIND
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import lint
 
 pytestmark = pytest.mark.slow
@@ -63,7 +63,7 @@ def test_manifests_with_a_status_apply_unchanged(server: str, request: pytest.Fi
         admission.send(
             "POST", "/api/v1/namespaces", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "openstack"}}
         )
-        for item in manifests.read([str(ROOT / "cinder-backend" / "with-status.yaml")]):
+        for item in manifest_files.read([str(ROOT / "cinder-backend" / "with-status.yaml")]):
             created = admission.must("POST", f"{path}?fieldValidation=Strict", item.object).body
             assert created["status"] == {"observedGeneration": -1}
         assert [item["spec"]["type"] for item in admission.must("GET", path).body["items"]] == ["NFS", "RBD"]

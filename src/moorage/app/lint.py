@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import REDACTED
 from moorage.core.spelling import correction
 from moorage.core.unfilled import unfilled
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
 from moorage.runtime.manifests.files import Manifest, Note
 from moorage.runtime.manifests.offline import Finding, LintResult, kinds_in, lint, path_of
@@ -25,8 +25,8 @@ _PLAIN_METADATA = frozenset({"name", "namespace"})
 def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False) -> LintResult:
     """`prune` declares that `paths` is complete, so that objects found only in `old` would be deleted."""
     notes: list[Note] = []
-    given = manifests.read(paths, notes)
-    stored = manifests.read(old, notes)
+    given = manifest_files.read(paths, notes)
+    stored = manifest_files.read(old, notes)
     result = lint_manifests(given, [item.object for item in stored])
 
     findings = list(result.findings)
@@ -59,7 +59,7 @@ def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> L
 def admit_files(paths: Sequence[str]) -> LintResult:
     """Like `lint_files`, without the warnings about the content of Secrets, which rendering finds itself."""
     notes: list[Note] = []
-    return _admit(manifests.read(paths, notes), ())._replace(notes=tuple(notes))
+    return _admit(manifest_files.read(paths, notes), ())._replace(notes=tuple(notes))
 
 
 def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:

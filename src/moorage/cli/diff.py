@@ -40,10 +40,10 @@ def command(
     Example:  moorage diff manifests/
     """
     from moorage.app.diff import compare_manifests
-    from moorage.runtime.manifests import files as manifests
+    from moorage.runtime.manifests import files as manifest_files
 
-    notes: list[manifests.Note] = []
-    found = manifests.read(all_paths(filenames, paths), notes)
+    notes: list[manifest_files.Note] = []
+    found = manifest_files.read(all_paths(filenames, paths), notes)
     for note in notes:
         click.echo(printable(str(note)), err=True)
     lines, refused, warnings = with_client(

@@ -34,12 +34,12 @@ def all_paths(filenames: tuple[str, ...], paths: tuple[str, ...]) -> tuple[str, 
 
 def read_manifests(paths: Sequence[str]) -> list[Manifest]:
     """Read the objects and report skipped files, or raise InputError if there is no object."""
-    from moorage.runtime.manifests import files as manifests
+    from moorage.runtime.manifests import files as manifest_files
 
     if not paths:
         raise click.UsageError("Name the manifests with -f PATH")
-    notes: list[manifests.Note] = []
-    found = manifests.read(paths, notes)
+    notes: list[manifest_files.Note] = []
+    found = manifest_files.read(paths, notes)
     for note in notes:
         click.echo(printable(str(note)), err=True)
     if not found:

@@ -14,7 +14,7 @@ from moorage.demo.console import Console
 from moorage.demo.example_files import example
 from moorage.kube import resources
 from moorage.kube.client import Client
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 SPACE = "openstack"
 KEYSTONE = Key(SPACE, "keystone")
@@ -23,7 +23,7 @@ TIMEOUT = 240
 
 
 def read_example(*names: str) -> list[JsonObject]:
-    return [manifest.object for manifest in manifests.read([str(example(name)) for name in names])]
+    return [manifest.object for manifest in manifest_files.read([str(example(name)) for name in names])]
 
 
 def condition(obj: JsonObject, type_: str, status: str = "True") -> bool:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-TOOLS = Path(__file__).parents[3] / "tools"
+DEMOS = Path(__file__).parents[3] / "demos"
 
 
 @pytest.mark.e2e
@@ -18,7 +18,7 @@ TOOLS = Path(__file__).parents[3] / "tools"
 )
 def test_demo_leaves_the_cloud_as_it_was(demo, release):
     variables = os.environ | {"KEEP": "", "KEYSTONE": release}
-    argv = [sys.executable, TOOLS / f"demo_{demo}.py"]
+    argv = [sys.executable, DEMOS / f"{demo}.py"]
     result = subprocess.run(argv, capture_output=True, text=True, env=variables, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
     assert "no login failed" in result.stdout

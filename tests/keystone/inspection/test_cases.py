@@ -18,7 +18,7 @@ from moorage.core.errors import InputError
 from moorage.core.printable import printable
 from moorage.keystone.backend.ldap.products import root_entry_of
 from moorage.keystone.inspection import dn
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 CASES = folders.CASES / "keystone-inspection"
 IPA_GROUPS = "cn=groups,cn=accounts,dc=ipa,dc=test"
@@ -70,7 +70,7 @@ def test_case(folder, inspect, request):
 
     got = {"backend.yaml": inspected.manifests, "report.txt": "\n".join([*inspected.report, ""])}
     folders.compare(folder, got, update=request.config.getoption("--update-cases"))
-    assert lint_manifests(manifests.parsed(inspected.manifests, "backend"), ()).findings == ()
+    assert lint_manifests(manifest_files.parsed(inspected.manifests, "backend"), ()).findings == ()
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_spellings_of_a_dn_are_equal():
 def test_scalar_stays_text(text):
     written = scalar(text)
 
-    (item,) = manifests.parsed(f"apiVersion: v1\nkind: Secret\nvalue: {written}\n", "test")
+    (item,) = manifest_files.parsed(f"apiVersion: v1\nkind: Secret\nvalue: {written}\n", "test")
     assert item.object["value"] == text
     assert printable(written) == written
 

@@ -19,7 +19,7 @@ from moorage.core.yamlwrite import dump_all
 from moorage.keystone.importing import federation, ldap, oidc, templates
 from moorage.keystone.importing.conf_file import Settings
 from moorage.keystone.importing.result import Imported, resource_name
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import Finding
 
 _STAND_IN: Final = "unfilled.example.org"
@@ -126,7 +126,7 @@ def admission_findings(results: Mapping[str, Imported]) -> list[Finding]:
         backend = json.loads(MARKER.sub(f"https://{host}", json.dumps(result.backend)))
         if MARKER.fullmatch(result.domain):
             backend["spec"]["domain"]["name"] = host
-        given.append(manifests.Manifest(file, 1, backend))
+        given.append(manifest_files.Manifest(file, 1, backend))
     return [finding for finding in lint_manifests(given, ()).findings if _STAND_IN not in finding.message]
 
 

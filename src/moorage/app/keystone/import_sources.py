@@ -14,7 +14,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, load_all
 from moorage.keystone.importing import conf_file, domain_config, templates
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 _JSON_START: Final = re.compile(r"\s*(\{|\[\s*[{\]])")
 _MANIFEST_START: Final = re.compile(r"((#.*|---\r?|\r?)\n)*(apiVersion|kind):")
@@ -29,7 +29,7 @@ def read_sources(file: str, notes: list[str]) -> list[Source]:
     if file != "-" and path.is_dir():
         found = list(_in_folder(path, notes))
     else:
-        source = Source(file, path, manifests.text_of(file))
+        source = Source(file, path, manifest_files.text_of(file))
         holders = [item for item in _documents(source) if files.holds_files(item)]
         if not holders:
             return [source]
@@ -72,7 +72,7 @@ def _in_folder(folder: Path, notes: list[str]) -> Iterator[Source]:
     """Like Keystone, ignore subfolders. A mounted Secret repeats its files in one."""
     for path in sorted(folder.iterdir()):
         if DOMAIN_FILE.fullmatch(path.name):
-            yield Source(str(path), path, manifests.text_of(str(path)))
+            yield Source(str(path), path, manifest_files.text_of(str(path)))
         elif not path.name.startswith("."):
             notes.append(f"{path}: skipped: not named keystone.DOMAIN.conf or keystone.DOMAIN.json")
 

@@ -15,7 +15,7 @@ from moorage.core.yamltext import Unreadable, load_all
 from moorage.keystone.mapping.rules import Schema, honors_domains, revokes_roles, version_for
 from moorage.keystone.mapping.schema import fault
 from moorage.keystone.types.backend import KIND
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import lint
 
 
@@ -37,13 +37,13 @@ class KeystoneMapping(NamedTuple):
 def load_rules(file: str, name: str | None) -> Any:
     """Return a KeystoneMapping, or the spec of the selected backend."""
     if file != "-" and Path(file).is_dir():
-        given = manifests.read([file])
+        given = manifest_files.read([file])
     else:
-        text = manifests.text_of(file)
+        text = manifest_files.text_of(file)
         bare = _bare(text)
         if bare is not None:
             return _checked_rules(file, *bare)
-        given = manifests.parsed(text, file)
+        given = manifest_files.parsed(text, file)
 
     found = [item for item in given if item.kind == "KeystoneIdentityBackend"]
     federated = [item for item in found if (item.object.get("spec") or {}).get("type") != "LDAP"]

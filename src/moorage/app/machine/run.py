@@ -50,7 +50,7 @@ from moorage.runtime.tasks import background
 from moorage.supervision import restarting, spawn
 
 _SERVICE = Path(keystone.__file__).parent / "service"
-_IMAGES = Path(__file__).parent / "images"
+_IMAGES = Path(__file__).parents[1] / "images"
 IMAGES = (
     Recipe(("moorage/cinder",), Path(cinder.__file__).parent / "image"),
     Recipe(("moorage/mariadb",), _IMAGES / "mariadb"),

@@ -11,7 +11,7 @@ from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, text_at
 from moorage.openstack.releases import major_of_tag
-from moorage.runtime.manifests import files as manifests
+from moorage.runtime.manifests import files as manifest_files
 
 
 class Parent(NamedTuple):
@@ -78,12 +78,12 @@ def find_parent(folder: Path | None, kinds: Sequence[str], namespace: str | None
 def _resources(folder: Path) -> Iterator[Parent]:
     for file in (*folder.glob("*.y*ml"), *folder.glob("*.json")):
         with suppress(InputError):  # a draft must not block a new file
-            for manifest in manifests.read([str(file)]):
+            for manifest in manifest_files.read([str(file)]):
                 if not names.dns1123_subdomain(manifest.key.name):
                     yield _parent(manifest)
 
 
-def _parent(manifest: manifests.Manifest) -> Parent:
+def _parent(manifest: manifest_files.Manifest) -> Parent:
     return Parent(
         manifest.kind,
         manifest.key.name,
