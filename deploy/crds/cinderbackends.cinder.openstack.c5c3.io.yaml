@@ -306,6 +306,9 @@ spec:
                 required:
                 - verdict
                 - reason
+              lastHandledReconcileAt:
+                type: string
+                description: The value of the moorage.internal/reconcile-at annotation at the last reconcile.
               findings:
                 type: array
                 items:

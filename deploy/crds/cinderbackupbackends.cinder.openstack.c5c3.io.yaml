@@ -301,6 +301,9 @@ spec:
                 required:
                 - verdict
                 - reason
+              lastHandledReconcileAt:
+                type: string
+                description: The value of the moorage.internal/reconcile-at annotation at the last reconcile.
               heldChange:
                 type: object
                 description: Present while a change is held back.

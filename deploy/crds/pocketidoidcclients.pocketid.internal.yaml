@@ -823,6 +823,9 @@ spec:
                 required:
                 - verdict
                 - reason
+              lastHandledReconcileAt:
+                type: string
+                description: The value of the moorage.internal/reconcile-at annotation at the last reconcile.
               observedGeneration:
                 type: integer
                 format: int64

@@ -7,8 +7,10 @@ import json
 import pytest
 import yaml
 from tests.cli.conftest import EXAMPLE
+from tests.cli.harness import condition
 
 from moorage.core.meta import Key
+from moorage.core.reconcile_request import acknowledgement
 from moorage.keystone import KINDS
 from moorage.kube import resources
 from moorage.kube.client import Client
@@ -229,3 +231,48 @@ def test_only_the_operator_warns_of_private_networks(example):
 
     assert "--allow-private-networks" in linted.stdout
     assert (applied.returncode, "--allow-private-networks" in applied.stderr) == (0, False)
+
+
+READY = {"conditions": [condition("Ready", "True", "AllReady")]}
+REJECTED = {
+    "conditions": [condition("Ready", "False", "ChangeHeldBack")],
+    "heldChange": {"cause": "DirectoryRejects", "revision": "1-a", "message": "invalid credentials"},
+    "directoryRejection": {"revision": "1-a", "reason": "BindFailed", "message": "refused", "impact": 3},
+}
+
+
+def report_status(example, status):
+    """Do what a reconcile of the backend does."""
+    backend = example.call(lambda client: client.get(BACKENDS, example.key))
+    body = {"status": {"observedGeneration": 1} | status | acknowledgement(backend)}
+    example.call(lambda client: client.patch(BACKENDS, example.key, body, subresource="status"))
+
+
+def test_wait_ignores_the_status_from_before_a_secret_changed(example, monkeypatch):
+    monkeypatch.setattr("moorage.app.wait.obstacles.HOLD_SECONDS", 0)
+    outcomes(example.run("apply", "-"))
+    name = example.backend["spec"]["ldap"]["bindCredentialsSecretRef"]["name"]
+    [secret] = [item for item in example.documents if (item["kind"], item["metadata"]["name"]) == ("Secret", name)]
+
+    for password, stale, documents in (("typo", READY, [secret]), ("repaired", REJECTED, [secret, example.backend])):
+        report_status(example, stale)
+        secret["stringData"]["password"] = password
+        example.documents = documents
+
+        done = example.run("apply", "-", "--wait", "--timeout=1s")
+        assert done.returncode == 1
+        assert "gave up after 1s" in done.stderr
+
+    report_status(example, REJECTED)
+    assert "held back" in example.run("apply", "-", "--wait", "--timeout=30s").stderr
+
+    report_status(example, READY)
+    done = example.run("apply", "-", "--wait", "--timeout=30s")
+    assert (done.returncode, done.stdout.count("planetexpress: Ready")) == (0, 1)
+
+
+def test_wait_returns_if_nothing_can_become_ready(example):
+    assert set(outcomes(example.run("apply", "--dry-run=server", "--wait", "-")).values()) == {"created (dry run)"}
+
+    example.documents = [item for item in example.documents if item["kind"] in ("Namespace", "Secret")]
+    assert "nothing to wait for" in example.run("apply", "--wait", "-").stderr

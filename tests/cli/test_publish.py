@@ -127,4 +127,4 @@ def test_the_start_names_a_missing_service(tmp_path):
     port = free_port()
     with up(tmp_path, "--publish", f"openstack/keystoen={port}") as (_, process):
         line = next(line for line in process.stderr if line.startswith("published: "))
-    assert f"openstack/keystoen on 127.0.0.1:{port}, but this Service does not exist" in line
+    assert f"openstack/keystoen on 127.0.0.1:{port}, as soon as you create it" in line

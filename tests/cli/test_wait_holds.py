@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from moorage.app.selection import Named
-from moorage.cli import wait
+from moorage.cli import wait_loop
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import RefusedError
 from moorage.core.meta import Key
@@ -38,10 +38,10 @@ async def test_hold_of_a_later_resource(states, condition, ends_early, monkeypat
         await asyncio.Event().wait()
 
     monkeypatch.setattr("moorage.app.waiting.until", until)
-    monkeypatch.setattr(wait, "_HOLD_SECONDS", 0)
-    monkeypatch.setattr(wait, "_LOOK_AHEAD_SECONDS", 0)
+    monkeypatch.setattr("moorage.app.wait.obstacles.HOLD_SECONDS", 0)
+    monkeypatch.setattr(wait_loop, "_LOOK_AHEAD_SECONDS", 0)
     resources = [Named(KIND.resource, Key("openstack", name)) for name in ("slow", "corp")]
-    waits = [wait._Wait(named, condition, wait.Progress(""), needs_health=True) for named in resources]
+    waits = [wait_loop.Wait(named, condition, wait_loop.Progress(""), needs_health=True) for named in resources]
 
     with pytest.raises(RefusedError, match="held back.*corp" if ends_early else "gave up.*slow"):
-        await wait._follow_all(None, waits, 30 if ends_early else 0.05, "a while")
+        await wait_loop.follow_all(None, waits, 30 if ends_early else 0.05, "a while")

@@ -1,6 +1,6 @@
 """The progress lines of `moorage wait`."""
 
-from moorage.cli.wait import Progress
+from moorage.cli.wait_progress import Progress
 from moorage.core.conditions import false
 from moorage.core.pending_edits import with_pending_notice
 

@@ -6,7 +6,7 @@ import pytest
 from tests.keystone.clouds import LOGIN_PAGE, open_cloud
 from tests.keystone.service import federated
 
-from moorage.cli.wait import _holds
+from moorage.app.wait.condition import is_met
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import SECRETS
 
@@ -89,7 +89,7 @@ async def test_rules_for_a_conflicting_issuer_are_held_with_it(env):
     await assert_held(env, before)
     assert env.cloud.writes() == []
     assert "pending" in (await env.condition("Ready", "staff"))["message"]
-    assert not _holds(await env.get("staff"), "MappingsReady")
+    assert not is_met(await env.get("staff"), "MappingsReady")
 
     await env.edit("staff", mappings=None)
     await env.settle()
@@ -168,12 +168,12 @@ async def test_rejected_administrator_fails_the_wait_only_after_an_edit(env):
     await serve(env, "staff")
     env.cloud.password = "changed"
     await env.settle()
-    assert _holds(await env.get("staff"), "Ready")
+    assert is_met(await env.get("staff"), "Ready")
 
     await env.edit("staff", mappings=env.rules("OIDC", excluded="mallory"))
     await env.settle()
-    assert not _holds(await env.get("staff"), "Ready")
-    assert not _holds(await env.get("staff"), "MappingsReady")
+    assert not is_met(await env.get("staff"), "Ready")
+    assert not is_met(await env.get("staff"), "MappingsReady")
 
 
 async def test_backend_is_not_ready_until_its_files_are_published(env):

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from moorage.app.apply_ownership import LAST_APPLIED, prepare, removes_fields
 from moorage.app.cluster import FIELD_MANAGER, Located, locate
 from moorage.app.lint import lint_manifests
+from moorage.app.selection import Named
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.secret_data import as_stored
@@ -27,6 +28,7 @@ class Applied(NamedTuple):
     label: str
     outcome: str
     warnings: tuple[str, ...]
+    named: Named
 
 
 class InvalidManifestsError(RefusedError):
@@ -65,7 +67,9 @@ async def apply_manifests(
         warnings = [*from_server, *offline_warnings.get((item.manifest.kind, item.manifest.key), ())]
         if live and is_terminating(live):
             warnings.append("it is being deleted; apply it again when the deletion has finished")
-        yield Applied(item.label, outcome, tuple(dict.fromkeys(warnings)))
+
+        assert item.resource
+        yield Applied(item.label, outcome, tuple(dict.fromkeys(warnings)), Named(item.resource, item.key))
 
 
 async def _validate(client: Client, items: Sequence[Located]) -> dict[tuple[str, Any], list[str]]:

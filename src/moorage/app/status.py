@@ -57,6 +57,7 @@ class State:
         }
 
 
+WAITING_FOR_KEYSTONE = "WaitingForKeystoneAPI"
 _PROBES = {"DirectoryReachable": "the directory probe fails", "ServiceUp": "the volume service is not up"}
 """Conditions that show whether a backend works. They do not affect its readiness."""
 _INFORMATIONAL = {"Ready", "ExtraConfigHealthy", *_PROBES}
@@ -159,7 +160,9 @@ def _from_conditions(state: State) -> tuple[str, str]:
         return state.reason, state.message
     if state.ready:
         return probe["reason"], f"{_PROBES[probe['type']]}: {detail}"
-    if detail in state.message:
+
+    may_be_starting = state.reason == WAITING_FOR_KEYSTONE and probe["reason"] == "AddressUnreachable"
+    if may_be_starting or detail in state.message:
         return state.reason, state.message
     return state.reason, f"{state.message}; {_PROBES[probe['type']]}: {detail}"
 

@@ -19,6 +19,7 @@ from moorage.core.errors import InputError, RefusedError
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject, Key, annotations_of, key_of, status_of, text_at
 from moorage.core.pause import PAUSE, PAUSED
+from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT, propagated_at, tokens_expired_at
 from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
@@ -42,6 +43,11 @@ async def request_reconcile(client: Client, named: Named) -> None:
     if named.resource.kind == "PocketIDOIDCClient" and text_at(obj, "spec", "clientID").startswith("https://"):
         changes[REFRESH] = "true"
     await annotate(client, named, obj, changes)
+
+
+async def request_fresh_status(client: Client, named: Named) -> None:
+    """Start a reconcile that the operator acknowledges in the status."""
+    await annotate(client, named, await read(client, named), {RECONCILE_AT: datetime.now(UTC).isoformat()})
 
 
 async def set_paused(client: Client, named: Named, *, paused: bool) -> None:
@@ -107,7 +113,7 @@ async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = 
     if settings.suspend:
         raise RefusedError(str(named), "rotation is suspended", f"Remove spec.{field}.suspend first")
 
-    secret = Named(SECRETS, Key(named.key.namespace, f"{named.key.name}-{keys}-keys"))
+    secret = _keys_secret(named, keys)
     obj = await read(client, secret)
     now = datetime.now(UTC)
     if keys == "fernet" and not force and now < (safe := tokens_expired_at(obj, spec)):
@@ -123,6 +129,21 @@ async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = 
     due = propagated_at(obj, None)
     wait = f"; it starts at {format_timestamp(due)}, when every pod has the current keys" if now < due else ""
     return f"rotation of the {keys} keys requested{wait}"
+
+
+def _keys_secret(keystone: Named, keys: str) -> Named:
+    return Named(SECRETS, Key(keystone.key.namespace, f"{keystone.key.name}-{keys}-keys"))
+
+
+async def until_rotated(client: Client, named: Named, keys: str | None) -> None:
+    """Wait until the controller has cleared the request of `rotate_keys` or `rotate_client_secret`."""
+    subject = _keys_secret(named, keys) if keys else named
+    annotation, requested = (ROTATED_AT, _LONG_AGO) if keys else (REGENERATE, "true")
+
+    async with aclosing(until(client, *subject)) as changes:
+        async for obj in changes:
+            if obj is not None and not annotations_of(obj).get(annotation, "").startswith(requested):
+                return
 
 
 async def roll_over_saml_key(client: Client, named: Named, step: str) -> str:

@@ -10,17 +10,27 @@ import click
 from moorage.app.cluster import Target, with_client
 from moorage.cli.manifest_input import filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+from moorage.cli.output import print_note
 from moorage.cli.state import StateOptions, change_cloud, current_option, prune_option, state_options
+from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 
-@click.command("apply")
+class _Apply(click.Command):
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Accept kubectl's spelling. An option with an optional value would take the path after `--dry-run`."""
+        return super().parse_args(ctx, ["--dry-run" if word == "--dry-run=server" else word for word in args])
+
+
+@click.command("apply", cls=_Apply)
 @optional_paths_argument
 @filename_option
 @click.option("--dry-run", is_flag=True, help="Validate and show the outcome, but change nothing.")
+@wait_option
+@timeout_option
 @namespace_option
 @kubeconfig_option
 @context_option
@@ -31,6 +41,8 @@ def command(
     paths: tuple[str, ...],
     filenames: tuple[str, ...],
     dry_run: bool,
+    wait: bool,
+    timeout: str,
     namespace: str | None,
     kubeconfig: str | None,
     context: str | None,
@@ -43,13 +55,19 @@ def command(
     Validates all documents first, and writes nothing if one is invalid. Uses server-side apply with kubectl's field
     manager and overrides conflicts, so you can use it on objects that kubectl created.
 
+    With --wait, it waits until the Moorage resources in the manifests, and others that use a changed Secret, are Ready
+    and not failing. A rejected change or a failed image build ends the wait with status 1. A dry run does not wait.
+
     With --state, it needs no cluster: it shows the plan for an existing Keystone, asks, applies it with the credentials
     of clouds.yaml, and exits with status 1 unless everything is in effect.
 
-    Example:  moorage apply -f keystone.yaml
+    Example:  moorage apply --wait -f keystone.yaml
     """
     from moorage.app.apply import InvalidManifestsError, apply_manifests
+    from moorage.app.wait.applied import prepare_wait
+    from moorage.cli.wait_loop import follow_change
 
+    seconds = wait_seconds(timeout, wait=wait)
     found = read_manifests((*filenames, *paths))
     if options.state:
         from moorage.app.state.declare import Request
@@ -57,10 +75,19 @@ def command(
         change_cloud(options, Request(found, namespace or "default", prune=prune), dry_run=dry_run, current=current)
 
     async def work(client: Client, where: str) -> None:
+        applied = []
         async for done in apply_manifests(client, where, found, dry_run=dry_run, only_namespace=bool(namespace)):
             for warning in done.warnings:
                 click.echo(printable(f"warning: {done.label}: {warning}"), err=True)
             click.echo(printable(f"{done.label} {done.outcome}{' (dry run)' if dry_run else ''}"))
+            applied.append(done)
+
+        if not wait or dry_run:
+            return
+        if resources := await prepare_wait(client, applied):
+            await follow_change(client, resources, seconds, timeout)
+        else:
+            print_note("nothing to wait for, because no Moorage resource uses these objects")
 
     try:
         with_client(Target(kubeconfig, context, namespace), work)

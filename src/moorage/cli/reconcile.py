@@ -12,6 +12,7 @@ from moorage.app.cluster import moorage_kinds, with_client
 from moorage.app.selection import Selection
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import check_state_options, state_option
+from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.health import PROBE_AT
 
 if TYPE_CHECKING:
@@ -20,22 +21,35 @@ if TYPE_CHECKING:
 
 @click.command("reconcile")
 @resource_arguments()
+@wait_option
+@timeout_option
 @state_option
-def command(selection: Selection, state: Path | None) -> None:
+def command(selection: Selection, wait: bool, timeout: str, state: Path | None) -> None:
     """Reconcile a resource now.
 
     An identity backend also probes its directory or fetches its provider's metadata again, and a Pocket-ID client its
-    metadata document. A password that was rejected is tried once more, which counts towards an account lockout. The
-    command does not wait for the result. With --state, this happens at the next apply.
+    metadata document. A password that was rejected is tried once more, which counts towards an account lockout.
+    With --state, this happens at the next apply.
 
     Example:  moorage reconcile KeystoneIdentityBackend/planetexpress -n openstack
     """
-    from moorage.app.triggers import request_reconcile
+    from moorage.app.triggers import request_fresh_status, request_reconcile
+    from moorage.cli.wait_loop import follow_change
+
+    seconds = wait_seconds(timeout, wait=wait)
+    if wait and state:
+        raise click.UsageError("--wait cannot be combined with --state")
 
     async def work(client: Client, where: str) -> None:
-        for named in await selection.resolve(client, where, kinds=moorage_kinds()):
+        resources = await selection.resolve(client, where, kinds=moorage_kinds())
+        for named in resources:
             await request_reconcile(client, named)
             click.echo(f"{named.label}: reconcile requested")
+
+        if wait:
+            for named in resources:
+                await request_fresh_status(client, named)
+            await follow_change(client, resources, seconds, timeout)
 
     check_state_options()
     if state is None:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 import click
 
 from moorage.app.cluster import with_client
-from moorage.app.selection import Selection
+from moorage.app.selection import Named, Selection
 from moorage.cli.selection import resource_arguments
+from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
+from moorage.core.errors import RefusedError
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -19,15 +22,40 @@ if TYPE_CHECKING:
 @click.option("--keys", type=click.Choice(["fernet", "credential"]), help="The keys of a Keystone to rotate.")
 @click.option("--step", type=click.Choice(["stage", "switch", "cancel"]), help="The step for a SAML backend.")
 @click.option("--force", is_flag=True, help="Rotate Fernet keys even if that invalidates unexpired tokens.")
-def command(selection: Selection, keys: str | None, step: str | None, force: bool) -> None:
+@wait_option
+@timeout_option
+def command(selection: Selection, keys: str | None, step: str | None, force: bool, wait: bool, timeout: str) -> None:
     """Rotate a client secret, Keystone's keys or a SAML key pair.
 
     A PocketIDOIDCClient gets a new secret, and the old one stops working at once unless the client has an overlap. A
-    Keystone needs --keys, and a SAML KeystoneIdentityBackend needs --step. The command does not wait for the result.
+    Keystone needs --keys, and a SAML KeystoneIdentityBackend needs --step.
 
     Example:  moorage rotate Keystone/keystone -n openstack --keys fernet
     """
-    from moorage.app.triggers import roll_over_saml_key, rotate_client_secret, rotate_keys
+    import asyncio
+
+    from moorage.app.triggers import (
+        request_fresh_status,
+        roll_over_saml_key,
+        rotate_client_secret,
+        rotate_keys,
+        until_rotated,
+    )
+    from moorage.cli.wait_loop import follow_change
+
+    seconds = wait_seconds(timeout, wait=wait)
+
+    async def follow(client: Client, named: Named) -> None:
+        deadline = time.monotonic() + seconds
+        try:
+            async with asyncio.timeout(seconds):
+                await until_rotated(client, named, keys)
+        except TimeoutError:
+            why = "the rotation is still requested, but has not finished"
+            raise RefusedError(f"gave up after {timeout}: {named}", why, "`moorage status` shows more") from None
+
+        await request_fresh_status(client, named)
+        await follow_change(client, [named], deadline - time.monotonic(), timeout)
 
     async def work(client: Client, where: str) -> None:
         named = await selection.one(client, where, kinds=("PocketIDOIDCClient", "Keystone", "KeystoneIdentityBackend"))
@@ -41,5 +69,8 @@ def command(selection: Selection, keys: str | None, step: str | None, force: boo
             case _:
                 raise click.UsageError("Give --keys for a Keystone, --step for a backend, and neither for a client")
         click.echo(f"{named.label}: {outcome}")
+
+        if wait:
+            await follow(client, named)
 
     with_client(selection.target, work)

@@ -36,14 +36,20 @@ if TYPE_CHECKING:
 def command(selection: Selection, watch: bool, output: Output) -> None:
     """Show whether each resource is ready and, if not, why.
 
-    Shows the whole namespace, unless you give a kind, one resource or manifests. Exits with status 1 if a resource
-    is not ready, if its health is Failing, or if the disk is full in one-machine mode. Unknown health fails nothing.
+    Shows the whole namespace, unless you give a kind, one resource or manifests. In one-machine mode, it shows all
+    namespaces unless you give -n. Exits with status 1 if a resource is not ready, if its health is Failing, or if the
+    machine's disk is full. Unknown health fails nothing.
 
     Example:  moorage status -A
     """
+    from moorage.app.machine.lookup import machine_of
+
     if selection.target.everywhere and (selection.name is not None or selection.manifests):
         raise click.UsageError("-A shows whole kinds, so give no name and no -f")
     kind = kind_named(selection.kind).kind if selection.kind else ""
+
+    target = selection.target
+    is_whole_machine = not target.namespace and machine_of(target.kubeconfig, target.context) is not None
 
     async def show(client: Client, where: str) -> list[State]:
         named = []
@@ -51,6 +57,8 @@ def command(selection: Selection, watch: bool, output: Output) -> None:
             named = await selection.resolve(client, where, kinds=moorage_kinds(), search=True)
             namespaces = {item.key.namespace for item in named}
             where = namespaces.pop() if len(namespaces) == 1 else ""
+        elif is_whole_machine:
+            where = ""
 
         async def current() -> list[State]:
             if named:

@@ -22,6 +22,7 @@ from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.pause import PAUSED, pause_message
+from moorage.core.reconcile_request import acknowledgement
 from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Invalid, NotFound
 
@@ -362,7 +363,8 @@ class Reconciler:
             if live is None or live["metadata"].get("uid") != uid:
                 return {}, {}
 
-            patch = merge_patch(live.get("status") or {}, desired_status(live, report, generation, now))
+            desired = desired_status(live, report, generation, now) | acknowledgement(obj)
+            patch = merge_patch(live.get("status") or {}, desired)
             if not patch:
                 return {}, {}
 

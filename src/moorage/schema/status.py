@@ -53,3 +53,8 @@ def health_field() -> Any:
 def held_change_field() -> Any:
     """Declare `status.heldChange`."""
     return field(None, doc="Present while a change is held back.")
+
+
+def last_handled_field() -> Any:
+    """Declare `status.lastHandledReconcileAt`."""
+    return field(None, doc="The value of the moorage.internal/reconcile-at annotation at the last reconcile.")

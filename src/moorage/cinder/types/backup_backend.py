@@ -7,7 +7,14 @@ from typing import ClassVar, Final, Literal
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
 
 from .backend import MATCHING_BLOCK, OPTION_SIZES, BackendType, CinderRef, Nfs
 from .ceph import CephPool
@@ -51,6 +58,7 @@ class CinderBackupBackendStatus(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
 

@@ -28,7 +28,14 @@ from moorage.openstack.types import (
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
 
 from .ceph import CephPool
 from .findings import FindingStatus, findings_field
@@ -406,6 +413,7 @@ class CinderStatus(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     findings: tuple[FindingStatus, ...] | None = findings_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")

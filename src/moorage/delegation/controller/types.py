@@ -8,7 +8,7 @@ from moorage.delegation.spiffe.ids import MAX_LENGTH
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, health_field
+from moorage.schema.status import HEALTH_COLUMN, HealthStatus, health_field, last_handled_field
 
 GROUP: Final = "delegation.moorage.internal"
 FINALIZER: Final = f"{GROUP}/client"
@@ -111,6 +111,7 @@ class Status(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     observed_generation: int | None = field(None, doc="Generation that this status describes.", format="int64")
     client_id: str | None = field(None, alias="clientID", doc="ID of the client, which users name in grants.")
 

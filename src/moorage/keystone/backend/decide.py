@@ -146,7 +146,11 @@ def keystone_api_is_ready(state: BackendState) -> RuleResult:
         if state.is_external
         else f"the API of Keystone {state.keystone.name} is not up"
     )
-    return Waiting("WaitingForKeystoneAPI", what + why, keep=True)
+
+    # The directory may be starting too, and no watch reports that it has.
+    is_unreachable = state.directory is not None and state.directory.reason == "AddressUnreachable"
+    after = PENDING_POLL if is_unreachable and not state.is_external else None
+    return Waiting("WaitingForKeystoneAPI", what + why, after=after, keep=True)
 
 
 def admin_password_exists(state: BackendState) -> RuleResult:

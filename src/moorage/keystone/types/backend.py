@@ -7,7 +7,14 @@ from moorage.openstack.types import SecretRef
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
 
 from .federation import MAX_GROUPS, FederationGroup, MappingRule, Oidc, Saml
 
@@ -416,6 +423,7 @@ class Status(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     domain_id: str | None = field(

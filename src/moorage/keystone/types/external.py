@@ -6,7 +6,7 @@ from moorage.openstack.types import SecretRef
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, health_field
+from moorage.schema.status import HEALTH_COLUMN, HealthStatus, health_field, last_handled_field
 
 from .backend import GROUP, VERSION
 from .service import MAX_SKIPPED, SkippedBackend
@@ -117,6 +117,7 @@ class Status(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     rejected_credential: str | None = field(
         None, doc="Identifies the version of the password that Keystone rejected, so that it is not sent again."

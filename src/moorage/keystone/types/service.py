@@ -33,7 +33,14 @@ from moorage.runtime.retention import Retention
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
 
 GROUP: Final = "keystone.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"
@@ -223,6 +230,7 @@ class KeystoneStatus(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Identity API.")

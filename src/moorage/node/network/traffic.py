@@ -117,7 +117,7 @@ class ServiceProxy:
             line = f"published: {item.service} on {item.address}"
             if str(item.service) not in existing:
                 similar = difflib.get_close_matches(str(item.service), existing, n=1, cutoff=0.8)
-                line += ", but this Service does not exist yet" + (f"; did you mean {similar[0]}?" if similar else "")
+                line += ", as soon as you create it" + (f"; did you mean {similar[0]}?" if similar else "")
             lines.append(line)
         return lines
 

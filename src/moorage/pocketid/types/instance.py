@@ -7,7 +7,14 @@ from typing import Annotated, Any, Final, Literal
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, HeldChangeStatus, health_field, held_change_field
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
 
 from . import instance_deployment as deployed
 from .instance_deployment import Env
@@ -248,6 +255,7 @@ class Status(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     held_change: HeldChangeStatus | None = held_change_field()
     observed_generation: int | None = observed_generation_field()
     url: str | None = field(None, doc="Address at which the operator reaches the server.")

@@ -6,7 +6,7 @@ from typing import Any, Final, Literal
 
 from moorage.schema.model import Model, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HealthStatus, health_field
+from moorage.schema.status import HealthStatus, health_field, last_handled_field
 
 GROUP: Final = "pocketid.internal"
 VERSION: Final = "v1alpha1"
@@ -154,5 +154,6 @@ class BoundStatus(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    last_handled_reconcile_at: str | None = last_handled_field()
     observed_generation: int | None = observed_generation_field()
     instance: BoundInstance | None = field(None, doc="The instance whose server holds this object.")

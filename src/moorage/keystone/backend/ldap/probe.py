@@ -49,7 +49,7 @@ FRESH_FAILURE: Final = timedelta(seconds=50)
 FRESH_OUTAGE: Final = timedelta(seconds=1)
 """For a directory that has just become unreachable, and may only be starting. It grows to FRESH_FAILURE."""
 DOWN: Final = timedelta(seconds=5)
-"""How long a refused connection is reused for other backends with the same addresses."""
+"""How long a refused connection is reused, also for other backends with the same addresses."""
 FRESH_MOUNTED: Final = timedelta(seconds=10)
 """Short, so that a held password rolls out soon after the directory switches to it."""
 PENDING: Final = ProbeResult("Unknown", "ProbePending", "the directory has not answered yet")
@@ -76,7 +76,8 @@ async def refused(target: Target) -> ProbeResult | None:
         except OSError as error:
             why = os.strerror(error.errno) if error.errno else "timed out"
             message = f"{without_userinfo(url)}: {why}"
-            failures.append(ProbeResult("False", "AddressUnreachable", message, timed_out=not error.errno))
+            failure = ProbeResult("False", "AddressUnreachable", message, timed_out=not error.errno)
+            failures.append(replace(failure, connection_refused=isinstance(error, ConnectionRefusedError)))
         else:
             transport.abort()
             return None
@@ -174,7 +175,8 @@ class _Entry:
         if self.result.retry_at is not None:
             return now < self.result.retry_at
         if self.unreachable_since is not None:
-            return now - self.at < min(FRESH_OUTAGE + (self.at - self.unreachable_since), FRESH_FAILURE, fresh)
+            limit = DOWN if self.result.connection_refused else FRESH_FAILURE
+            return now - self.at < min(FRESH_OUTAGE + (self.at - self.unreachable_since), limit, fresh)
         return now - self.at < (fresh if self.result.responds else min(FRESH_FAILURE, fresh))
 
     def with_list_warning(self, result: ProbeResult) -> ProbeResult:

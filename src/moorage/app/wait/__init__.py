@@ -1,0 +1,1 @@
+"""Decide what to wait for, and when a wait has succeeded or cannot succeed."""

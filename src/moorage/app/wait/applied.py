@@ -1,0 +1,64 @@
+"""Find the resources whose status shows the result of an apply."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from moorage.app.apply import Applied
+from moorage.app.selection import Named
+from moorage.app.systems import KINDS
+from moorage.app.triggers import request_fresh_status
+from moorage.core.meta import Key, is_terminating, key_of
+from moorage.kube.client import Client
+from moorage.kube.errors import Forbidden, NotFound
+
+
+async def prepare_wait(client: Client, applied: Sequence[Applied]) -> list[Named]:
+    """Return the applied Moorage resources, and the others that use an applied Secret or ConfigMap.
+
+    A changed Secret changes no generation, so its users are asked for a fresh status.
+    """
+    ours = {(kind.group, kind.kind) for kind in KINDS}
+    declared = [item.named for item in applied if (item.named.resource.group, item.named.resource.kind) in ours]
+    created = [item.named for item in applied if item.outcome == "created"]
+
+    inputs = [item for item in applied if item.named.resource.kind in ("Secret", "ConfigMap")]
+    if declared:
+        inputs = [item for item in inputs if item.outcome != "unchanged"]
+
+    users = await _users_of(client, {item.named.key for item in inputs})
+    for named in users:
+        if named not in created:
+            await request_fresh_status(client, named)
+
+    return list(dict.fromkeys([*declared, *users]))
+
+
+async def _users_of(client: Client, inputs: set[Key]) -> list[Named]:
+    users = []
+    for namespace in sorted({key.namespace for key in inputs}):
+        for kind in KINDS:
+            try:
+                listing = await client.list(kind.resource, namespace)
+            except (Forbidden, NotFound):
+                continue
+
+            for obj in listing.items:
+                used = {Key(namespace, name) for name in _references(obj.get("spec"))}
+                if used & inputs and not is_terminating(obj):
+                    users.append(Named(kind.resource, key_of(obj)))
+
+    return users
+
+
+def _references(value: object, *, is_reference: bool = False) -> Iterator[str]:
+    """Yield the text in and below each field that has Secret or ConfigMap in its name."""
+    if isinstance(value, str) and is_reference:
+        yield value
+    elif isinstance(value, list):
+        for item in value:
+            yield from _references(item, is_reference=is_reference)
+    elif isinstance(value, dict):
+        for name, item in value.items():
+            names_input = "secret" in name.lower() or "configmap" in name.lower()
+            yield from _references(item, is_reference=is_reference or names_input)

@@ -1,0 +1,35 @@
+"""Check an awaited condition, and describe it in one line."""
+
+from __future__ import annotations
+
+from moorage.app.status import explanation, state_of, unmet_probes
+from moorage.core import conditions
+from moorage.core.meta import JsonObject, status_of
+
+
+def is_current(obj: JsonObject) -> bool:
+    return int(status_of(obj).get("observedGeneration", 0)) >= int(obj["metadata"].get("generation", 0))
+
+
+def is_met(obj: JsonObject, condition: str) -> bool:
+    found = conditions.find(conditions.from_wire(status_of(obj).get("conditions")), condition)
+    generation = int(obj["metadata"].get("generation", 0))
+    return found is not None and found.is_true and not found.predates(generation) and is_current(obj)
+
+
+def describe(obj: JsonObject, condition: str) -> str:
+    state = state_of(obj)
+    if is_met(obj, condition):
+        health = state.health
+        doubts = [f"its health is {health.verdict} ({health.reason}): {health.message}"] if health.has_cause else []
+        doubts += [
+            f"{item.type}={item.status} ({item.reason}): {item.message}"
+            for item in unmet_probes(state)
+            if item.reason != health.reason
+        ]
+        return f"{state.namespace}/{state.name}: {condition}" + (f", but {'; '.join(doubts)}" if doubts else "")
+
+    # A ready resource can only lack an informational condition, which has its own cause.
+    awaited = conditions.find(conditions.from_wire(list(state.conditions)), condition) if state.ready else None
+    reason, message = (awaited.reason, awaited.message) if awaited else explanation(state)
+    return f"{state.namespace}/{state.name}: waiting for {condition}: {reason}: {message}"

@@ -1,0 +1,66 @@
+"""Recognize the states in which further waiting is pointless."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.app.selection import Named
+from moorage.core.edits import held_change_of, is_forced
+from moorage.core.errors import RefusedError, TransportError
+from moorage.core.meta import JsonObject, status_of, text_at
+from moorage.core.reconcile_request import is_unacknowledged
+from moorage.keystone.backend.holds import causes
+from moorage.kube.client import Client
+from moorage.kube.resources import PODS
+
+from .condition import is_current
+
+HOLD_SECONDS: Final = 5.0
+"""The operator gets this long to notice a fix that leaves the generation unchanged, such as an edited Secret."""
+_RECOVERY_SECONDS: Final = 90.0
+"""Long enough for another probe of a server that was only restarting."""
+
+
+def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
+    """Return the seconds for which the resource's hold may last before the wait fails, or None for no limit.
+
+    A plain wait outlasts the holds that can end by themselves, as when a directory recovers or a Secret appears.
+    """
+    held = held_change_of(obj)
+    if held is None or not is_current(obj) or is_unacknowledged(obj):
+        return None
+    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=True):
+        return None
+
+    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS):
+        return HOLD_SECONDS
+    if not after_change or held.cause == causes.REMOVES_ASSIGNMENTS:
+        return None
+
+    if held.cause in causes.DIRECTORY and status_of(obj).get("directoryRejection"):
+        return HOLD_SECONDS
+    return _RECOVERY_SECONDS
+
+
+def hold_error(named: Named, obj: JsonObject) -> RefusedError:
+    held = held_change_of(obj)
+    assert held is not None
+
+    force = f"moorage force-rollout {named.resource.kind} {named.key.name} -n {named.key.namespace}"
+    fix = f"If the change is right, run `{force}`" if held.revision else ""
+    return RefusedError(f"a change is held back: {named}", held.message, fix)
+
+
+async def check_image_builds(client: Client, named: Named) -> None:
+    """Raise RefusedError if one-machine mode could not build the image of one of the resource's pods."""
+    try:
+        pods = await client.list(PODS, named.key.namespace, labels=f"app.kubernetes.io/instance={named.key.name}")
+    except TransportError:  # the resource's status names the failure too
+        return
+
+    for status in map(status_of, pods.items):
+        for container in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
+            if text_at(container, "state", "waiting", "reason") == "ImageBuildFailed":
+                why = text_at(container, "state", "waiting", "message")
+                fix = "`moorage doctor` checks this host. The build is retried twice a minute"
+                raise RefusedError(f"an image build failed: {named}", why, fix)

@@ -1,0 +1,144 @@
+"""Follow resources until they are ready, for `moorage wait` and the `--wait` of other commands."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from moorage.app import waiting
+from moorage.app.selection import Named, namespace_hint
+from moorage.app.status import WAITING_FOR_KEYSTONE, state_of, with_rollout_condition
+from moorage.app.wait.condition import describe, is_current, is_met
+from moorage.app.wait.obstacles import HOLD_SECONDS, check_image_builds, hold_error, hold_grace
+from moorage.cli.output import print_note
+from moorage.cli.wait_progress import Progress
+from moorage.core.errors import RefusedError
+from moorage.core.health import health_of
+from moorage.core.meta import JsonObject
+from moorage.core.reconcile_request import is_unacknowledged
+from moorage.keystone.backend.reference import keystone_key, keystone_type
+from moorage.kube.client import Client
+
+_LOOK_AHEAD_SECONDS: Final = 2.0
+"""A shorter wait reports its resources in order."""
+_BRIEF_STATE_SECONDS: Final = 3.0
+_UNACKNOWLEDGED: Final = "waiting for the operator to notice the change; it must run, and be of this release"
+
+
+@dataclass(frozen=True)
+class Wait:
+    """The wait for one resource.
+
+    Args:
+        after_change: the command has just changed something, so a stale status does not count and a rejection fails.
+        together_with: the other awaited resources, whose progress this one need not repeat.
+    """
+
+    named: Named
+    condition: str
+    progress: Progress
+    needs_health: bool
+    after_change: bool = False
+    together_with: Sequence[Named] = ()
+
+
+async def follow_change(client: Client, resources: Sequence[Named], seconds: float, timeout: str) -> None:
+    """Return once a change is in effect in all resources, or raise RefusedError."""
+    waits = []
+    for named in resources:
+        progress = Progress(f"Ready did not become True within {timeout}", delay=_BRIEF_STATE_SECONDS)
+        waits.append(Wait(named, "Ready", progress, needs_health=True, after_change=True, together_with=resources))
+
+    await follow_all(client, waits, seconds, timeout)
+
+
+async def follow_all(client: Client, waits: list[Wait], seconds: float, timeout: str) -> None:
+    """Confirm the resources in order, since one may affect the next. Meanwhile, report on the later ones."""
+
+    async def look_ahead(wait: Wait) -> None:
+        await asyncio.sleep(_LOOK_AHEAD_SECONDS)
+        await _follow(client, wait)
+
+    deadline = asyncio.get_running_loop().time() + seconds
+    try:
+        async with asyncio.TaskGroup() as group:
+            previews = [group.create_task(look_ahead(wait)) for wait in waits]
+            for wait, preview in zip(waits, previews, strict=True):
+                preview.cancel()
+                try:
+                    async with asyncio.timeout_at(deadline):
+                        await _follow(client, wait)
+                except TimeoutError:
+                    raise _timed_out(wait, timeout) from None
+    except ExceptionGroup as errors:
+        raise errors.exceptions[0] from None
+    finally:
+        for wait in waits:
+            wait.progress.stop()
+
+
+def _timed_out(wait: Wait, timeout: str) -> RefusedError:
+    fix = "`moorage status` and `moorage tree` show more"
+    if wait.progress.last and (health := health_of(wait.progress.last)).is_failing:
+        fix = f"Run `{health.next_command}`"
+    message = wait.progress.message.removeprefix(f"{wait.named.key}: ").rstrip("?")
+    return RefusedError(f"gave up after {timeout}: {wait.named}", message, fix)
+
+
+async def _follow(client: Client, wait: Wait) -> None:
+    """Return once the condition holds. Raise RefusedError if that needs a user's action."""
+    grace = None
+    try:
+        async with asyncio.timeout(None) as limit:
+            async for obj in _unmet_states(client, wait):
+                previous = grace
+                grace = hold_grace(obj, after_change=wait.after_change) if obj and wait.condition == "Ready" else None
+                if grace != previous:
+                    limit.reschedule(None if grace is None else asyncio.get_running_loop().time() + grace)
+
+                if wait.after_change and obj and is_current(obj):
+                    await check_image_builds(client, wait.named)
+    except TimeoutError:
+        if grace is None or wait.progress.last is None:
+            raise
+        raise hold_error(wait.named, wait.progress.last) from None
+
+
+async def _unmet_states(client: Client, wait: Wait) -> AsyncIterator[JsonObject | None]:
+    """Report each state of the resource, and yield it unless it ends the wait."""
+    resource, key = wait.named
+    progress = wait.progress
+
+    def lost(error: Exception) -> None:
+        progress.report(f"{key}: reconnecting: {getattr(error, 'why', '') or error}")
+
+    async for stored in waiting.until(client, resource, key, lost):
+        progress.last = obj = with_rollout_condition(stored) if stored and resource.kind == "Deployment" else stored
+
+        if obj is None:
+            progress.report(f"{key}: does not exist")
+            # The object may still be created here, so one in another namespace must not end the wait.
+            if hint := await namespace_hint(client, wait.named):
+                print_note(hint)
+        elif wait.after_change and is_unacknowledged(obj):
+            progress.report_waiting(f"{key}: {_UNACKNOWLEDGED}")
+        elif is_met(obj, wait.condition) and not (wait.needs_health and health_of(obj).blocks_success):
+            progress.report(describe(obj, wait.condition))
+            return
+        elif wait.after_change and _is_reported_elsewhere(wait, obj):
+            progress.record(describe(obj, wait.condition))
+        else:
+            progress.report_waiting(describe(obj, wait.condition))
+
+        yield obj
+
+
+def _is_reported_elsewhere(wait: Wait, obj: JsonObject) -> bool:
+    """Whether the imminent error, or the progress of a backend's Keystone, has the same message."""
+    if hold_grace(obj, after_change=True) == HOLD_SECONDS:
+        return True
+    if obj["kind"] != "KeystoneIdentityBackend" or state_of(obj).reason != WAITING_FOR_KEYSTONE:
+        return False
+    return Named(keystone_type(obj), keystone_key(obj)) in wait.together_with

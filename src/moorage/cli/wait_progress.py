@@ -1,0 +1,73 @@
+"""Print the progress of a wait."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from dataclasses import dataclass, field
+from typing import Final
+
+import click
+
+from moorage.core.durations import format_age
+from moorage.core.meta import JsonObject
+from moorage.core.pending_edits import without_notice
+from moorage.core.printable import printable
+
+_REPEAT_SECONDS: Final = 60.0
+
+
+@dataclass
+class Progress:
+    """The latest progress line and object.
+
+    With `quiet`, nothing is printed. A waiting state that lasts less than `delay` seconds is not printed either.
+    """
+
+    message: str
+    quiet: bool = False
+    delay: float = 0.0
+    last: JsonObject | None = None
+    has_shown_notice: bool = False
+    started: float = field(default_factory=time.monotonic)
+    _timer: asyncio.TimerHandle | None = None
+
+    def record(self, line: str) -> bool:
+        """Keep a line for the timeout's message, and return whether it is new."""
+        if line == self.message:
+            return False
+
+        self.stop()
+        self.message = line
+        return True
+
+    def report(self, line: str) -> None:
+        """Print a line unless it repeats the previous one."""
+        if self.record(line):
+            self._print()
+
+    def report_waiting(self, line: str) -> None:
+        """Print a line with the elapsed time, and repeat it for as long as it applies."""
+        if not self.record(line):
+            return
+
+        if self.delay:
+            self._timer = asyncio.get_running_loop().call_later(self.delay, self._repeat)
+        else:
+            self._repeat()
+
+    def stop(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def _repeat(self) -> None:
+        elapsed = time.monotonic() - self.started
+        self._print(f" ({format_age(elapsed)})" if elapsed >= 1 else "")
+        self._timer = asyncio.get_running_loop().call_later(_REPEAT_SECONDS, self._repeat)
+
+    def _print(self, suffix: str = "") -> None:
+        """The notice of a pending edit is printed once."""
+        brief = without_notice(self.message)
+        if not self.quiet:
+            click.echo(printable(brief if self.has_shown_notice else self.message) + suffix)
+        self.has_shown_notice |= brief != self.message
