@@ -17,6 +17,7 @@ from moorage.apiserver.server import Server
 from moorage.core.conditions import false
 from moorage.core.meta import JsonObject, Key, owner_reference, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
+from moorage.core.reconcile_request import RECONCILE_AT, is_unacknowledged
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
@@ -76,6 +77,20 @@ async def test_second_reconcile_sends_no_request(client: Client) -> None:
         before = client.calls.total()
         assert await reconciler(KEY) == Done()
         assert client.calls.total() == before
+
+
+async def test_request_during_a_reconcile_is_acknowledged_by_the_next(client: Client) -> None:
+    async def observe(ctx: ReconcileContext, key: Key) -> WidgetState | None:
+        await ctx.patch(WIDGETS, key, {"metadata": {"annotations": {RECONCILE_AT: "now"}}})
+        return await CONTROLLER.observe(ctx, key)
+
+    await create_widget(client, widget("w"))
+    async with cached_context(client, [CONTROLLER]) as ctx:
+        await Reconciler(replace(CONTROLLER, observe=observe), ctx)(KEY)
+        assert is_unacknowledged(await client.get(WIDGETS, KEY))
+
+        await Reconciler(CONTROLLER, ctx)(KEY)
+        assert not is_unacknowledged(await client.get(WIDGETS, KEY))
 
 
 async def test_deleted_object_is_still_observed(client: Client) -> None:

@@ -23,6 +23,7 @@ class WidgetSpec(Model):
 
 class WidgetStatus(Model):
     observed_generation: int | None = field(None, doc="The last reconciled generation.")
+    last_handled_reconcile_at: str | None = field(None, doc="The last handled request.")
     config_map: str | None = field(None, doc="Name of the child.")
     conditions: tuple[StoredCondition, ...] = conditions_field()
 

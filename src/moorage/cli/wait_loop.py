@@ -24,6 +24,7 @@ from moorage.kube.client import Client
 _LOOK_AHEAD_SECONDS: Final = 2.0
 """A shorter wait reports its resources in order."""
 _BRIEF_STATE_SECONDS: Final = 3.0
+_KINDS_WITH_PODS: Final = ("Keystone", "Cinder", "PocketIDInstance")
 _UNACKNOWLEDGED: Final = "waiting for the operator to notice the change; it must run, and be of this release"
 
 
@@ -65,18 +66,32 @@ async def follow_all(client: Client, waits: list[Wait], seconds: float, timeout:
     try:
         async with asyncio.TaskGroup() as group:
             previews = [group.create_task(look_ahead(wait)) for wait in waits]
-            for wait, preview in zip(waits, previews, strict=True):
+            builds = [group.create_task(_fail_with_image_build(client, wait)) for wait in waits]
+            for wait, preview, build in zip(waits, previews, builds, strict=True):
                 preview.cancel()
                 try:
                     async with asyncio.timeout_at(deadline):
                         await _follow(client, wait)
                 except TimeoutError:
                     raise _timed_out(wait, timeout) from None
+                build.cancel()
     except ExceptionGroup as errors:
         raise errors.exceptions[0] from None
     finally:
         for wait in waits:
             wait.progress.stop()
+
+
+async def _fail_with_image_build(client: Client, wait: Wait) -> None:
+    """Read the pods, because a status has the failure only as text, and only after the next reconcile."""
+    if not wait.after_change or wait.named.resource.kind not in _KINDS_WITH_PODS:
+        return
+
+    while True:
+        await asyncio.sleep(_BRIEF_STATE_SECONDS)
+        obj = wait.progress.last
+        if obj and is_current(obj) and not is_met(obj, wait.condition):
+            await check_image_builds(client, wait.named)
 
 
 def _timed_out(wait: Wait, timeout: str) -> RefusedError:
@@ -97,9 +112,6 @@ async def _follow(client: Client, wait: Wait) -> None:
                 grace = hold_grace(obj, after_change=wait.after_change) if obj and wait.condition == "Ready" else None
                 if grace != previous:
                     limit.reschedule(None if grace is None else asyncio.get_running_loop().time() + grace)
-
-                if wait.after_change and obj and is_current(obj):
-                    await check_image_builds(client, wait.named)
     except TimeoutError:
         if grace is None or wait.progress.last is None:
             raise

@@ -19,6 +19,8 @@ HOLD_SECONDS: Final = 5.0
 """The operator gets this long to notice a fix that leaves the generation unchanged, such as an edited Secret."""
 _RECOVERY_SECONDS: Final = 90.0
 """Long enough for another probe of a server that was only restarting."""
+_DURING_ROLLOUT: Final = (causes.REMOVES_ASSIGNMENTS, "WaitingForScheduler")
+"""A resource with one of these holds may still be on its way to Ready."""
 
 
 def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
@@ -34,7 +36,7 @@ def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
 
     if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS):
         return HOLD_SECONDS
-    if not after_change or held.cause == causes.REMOVES_ASSIGNMENTS:
+    if not after_change or held.cause in _DURING_ROLLOUT:
         return None
 
     if held.cause in causes.DIRECTORY and status_of(obj).get("directoryRejection"):
