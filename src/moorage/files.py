@@ -1,11 +1,55 @@
-"""Atomic, durable file writes. Any layer may import this module; it is outside `core` because `core` does no I/O."""
+"""Bounded reads and atomic writes. Any layer may import this module; it is outside `core`, which does no I/O."""
 
 from __future__ import annotations
 
 import ctypes
+import errno
 import os
 import tempfile
 from pathlib import Path
+from typing import BinaryIO, Final
+
+SMALL_FILE: Final = 2**20
+"""The limit for passwords, keys and settings. It is also the most that a Secret can store."""
+MEDIUM_FILE: Final = 16 * 2**20
+"""The limit for kubeconfigs, CA bundles and policies."""
+LARGE_FILE: Final = 64 * 2**20
+"""The limit for manifests, metadata and state."""
+
+
+class FileTooLarge(OSError):
+    def __init__(self, limit: int) -> None:
+        super().__init__(errno.EFBIG, f"the file is larger than {limit // 2**20} MiB")
+
+
+def read_limited(source: Path | BinaryIO, limit: int) -> bytes:
+    """Read a file that a user named, or raise OSError. A pipe has no size, so it is read up to the limit."""
+    if isinstance(source, Path):
+        check_size(source, limit)
+        with source.open("rb") as file:
+            return read_limited(file, limit)
+
+    content = source.read(limit + 1)
+    if len(content) > limit:
+        raise FileTooLarge(limit)
+    return content
+
+
+def read_limited_text(path: Path, limit: int) -> str:
+    """Like `read_limited`, for UTF-8 with any line endings and an optional byte order mark."""
+    return read_limited(path, limit).decode("utf-8-sig").replace("\r\n", "\n").replace("\r", "\n")
+
+
+def check_size(path: Path, limit: int) -> None:
+    """Raise FileTooLarge without opening the file, for one that a library reads."""
+    if path.stat().st_size > limit:
+        raise FileTooLarge(limit)
+
+
+def read_failure(error: OSError) -> str:
+    """The reason, for the middle of a sentence."""
+    reason = error.strerror or "cannot be read"
+    return reason[0].lower() + reason[1:]
 
 
 def write_atomic(path: Path, content: bytes, mode: int = 0o600, *, owner: int | None = None) -> None:

@@ -10,7 +10,7 @@ from typing import Final
 from openstack.config.loader import CONFIG_FILES, SECURE_FILES
 
 from moorage.core.errors import InputError
-from moorage.files import create_directory, write_atomic
+from moorage.files import MEDIUM_FILE, FileTooLarge, create_directory, read_failure, read_limited, write_atomic
 
 _FIX: Final = "Name a new file, such as ~/moorage-clouds.yaml"
 
@@ -40,7 +40,11 @@ def _check_replaceable(path: Path) -> None:
     if not path.is_file():
         raise InputError("--out", f"{path} is not a regular file", _FIX)
 
-    existing = path.read_bytes()
+    try:
+        existing = read_limited(path, MEDIUM_FILE)
+    except FileTooLarge as error:
+        raise InputError(f"--out {path}", read_failure(error), "Name a new file") from None
+
     _, _, content = existing.partition(b"\n")
     if existing and existing != _header(content) + content:
         raise InputError("--out", f"{path} has content that this command did not write", "Name a new file")

@@ -11,6 +11,7 @@ from moorage.core.digest import concealed_digest
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import redacted_file
+from moorage.files import LARGE_FILE, read_failure, read_limited
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -31,9 +32,9 @@ def documents(given: Iterable[str]) -> dict[str, bytes]:
         if not equal or "://" not in url:
             raise InputError(f"--document {entry}", "is not URL=FILE", "Write --document https://idp/metadata=FILE")
         try:
-            found[url] = Path(file).read_bytes()
+            found[url] = read_limited(Path(file), LARGE_FILE)
         except OSError as error:
-            raise InputError(file, (error.strerror or "cannot be read").lower(), "Name a readable file") from error
+            raise InputError(file, read_failure(error), "Name a readable file") from error
     return found
 
 

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from moorage.app.apply_ownership import has_manifest
 from moorage.app.selection import Named, read
 from moorage.core.errors import InputError, RefusedError
+from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import NAMESPACES
@@ -44,11 +45,13 @@ def _file_entries(item: str) -> Iterator[tuple[str, bytes]]:
         raise InputError(option, "needs a key and a path", "Write it like password=./file, or password=- for a pipe")
     try:
         if not key and path.is_dir():
-            found = [(file.name, file.read_bytes()) for file in sorted(path.iterdir()) if file.is_file()]
+            found = [(file.name, read_limited(file, SMALL_FILE)) for file in sorted(path.iterdir()) if file.is_file()]
         else:
-            found = [(key or path.name, sys.stdin.buffer.read() if name == "-" else path.read_bytes())]
+            found = [(key or path.name, read_limited(sys.stdin.buffer if name == "-" else path, SMALL_FILE))]
+    except FileTooLarge as error:
+        raise InputError(option, read_failure(error), "Name a file that fits in a Secret") from None
     except OSError as error:
-        raise InputError(option, (error.strerror or "cannot be read").lower(), "Name a readable file") from None
+        raise InputError(option, read_failure(error), "Name a readable file") from None
     if not any(value for _, value in found):  # a failed command in a pipe must not erase a working key
         raise InputError(option, "is empty", "Check the file, or the command that writes it")
     yield from found

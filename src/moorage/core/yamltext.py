@@ -57,6 +57,16 @@ class _Loader(_Base):  # type: ignore[misc]
         self.hand_written = hand_written
         self.repeated: list[str] = []
         self.first_repeat: Unreadable | None = None
+        self._depth = 0
+
+    def descend_resolver(self, parent: yaml.Node, _index: object) -> None:
+        """Stop while composing, because the composer in C recurses until the stack overflows."""
+        if self._depth > _DEPTH + 1:
+            raise _at(parent, f"nested more than {_DEPTH} deep")
+        self._depth += 1
+
+    def ascend_resolver(self) -> None:
+        self._depth -= 1
 
     def construct_map_tracking_duplicates(self, node: yaml.MappingNode) -> Iterator[dict[str, Any]]:
         result: dict[str, Any] = {}

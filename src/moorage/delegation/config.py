@@ -22,6 +22,7 @@ from pydantic import (
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
 from moorage.core.spelling import did_you_mean
+from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
 
 from .config_file import read_sections
 from .errors import describe
@@ -544,7 +545,9 @@ def _home_of(option: str) -> str:
 def read_secret(path: Path, option: str) -> SecretText:
     """Read the one-line secret in the file that `option` names."""
     try:
-        text = path.read_text(encoding="utf-8-sig").rstrip("\r\n")
+        text = read_limited_text(path, SMALL_FILE).rstrip("\n")
+    except FileTooLarge as error:
+        raise InputError(option, read_failure(error), f"Check that {path} is the right file") from None
     except (OSError, UnicodeDecodeError):
         raise InputError(option, f"cannot read {path} as UTF-8 text", "Check the file and its permissions") from None
     if not text:

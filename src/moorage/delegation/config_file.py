@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Final
 
 from moorage.core.errors import InputError
+from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
 
-_MAX_BYTES: Final = 1024 * 1024
 _QUOTED_OPTION: Final = re.compile(r"""(?P<option>\s*\w+\s*[=:]\s*(["']).*?\2)(\s+[#;].*)?""")
 _HEADER: Final = re.compile(r"\[.+\]")
 
@@ -38,17 +38,14 @@ def read_sections(path: Path) -> dict[str, dict[str, str]]:
 
 def _text_of(path: Path) -> str:
     try:
-        with path.open(encoding="utf-8-sig") as file:
-            text = file.read(_MAX_BYTES + 1)
+        return read_limited_text(path, SMALL_FILE)
+    except FileTooLarge as error:
+        raise InputError(str(path), read_failure(error), "Check that it is the right file") from None
     except OSError as error:
         fix = "Name the file with --config, or set up a new service with `moorage delegation init`"
         raise InputError(str(path), str(error.strerror), fix) from None
     except UnicodeDecodeError:
         raise InputError(str(path), "is not UTF-8 text", "Save it as UTF-8") from None
-
-    if len(text) > _MAX_BYTES:
-        raise InputError(str(path), "is larger than 1 MiB", "Check that it is the right file")
-    return text
 
 
 def _parse(path: Path, lines: list[str], offset: int) -> configparser.ConfigParser:

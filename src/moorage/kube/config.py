@@ -16,10 +16,12 @@ from typing import Any
 
 import yaml
 
+from moorage.core import yamltext
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText
 from moorage.core.urls import url_fault
 from moorage.core.yamltext import decode
+from moorage.files import MEDIUM_FILE, read_limited
 
 from .credentials import Credentials, ExecPlugin, ExecSpec, Fixed, TokenFile, basic, bearer
 from .proxy import proxy_for
@@ -159,7 +161,10 @@ def _merge(paths: Sequence[Path], *, explicit: bool) -> tuple[_Merged, str]:
 
 def _merge_text(merged: _Merged, text: str, source: str, folder: Path | None = None) -> None:
     try:
+        yamltext.load(text, [])  # refuses deep nesting and alias bombs, but reads scalars differently
         document = yaml.load(text, _LOADER) or {}  # noqa: S506  this is a safe loader
+    except yamltext.Unreadable as error:
+        raise InputError(f"{source}:{error.line}:{error.column}" if error.line else source, "not YAML") from error
     except (yaml.YAMLError, ValueError) as error:
         mark = getattr(error, "problem_mark", None)
         place = f"{source}:{mark.line + 1}:{mark.column + 1}" if mark else source
@@ -275,6 +280,6 @@ def _read(path: Path) -> str:
 
 def _bytes(path: Path) -> bytes:
     try:
-        return path.read_bytes()
+        return read_limited(path, MEDIUM_FILE)
     except OSError as error:
         raise InputError(str(path), f"cannot be read: {error.strerror or error}") from error

@@ -19,6 +19,7 @@ from typing import Any, Protocol
 
 from moorage.core.errors import TransportError
 from moorage.core.secret import SecretText
+from moorage.files import SMALL_FILE, read_limited
 
 from .tls import NO_SECRET
 
@@ -89,7 +90,7 @@ class TokenFile:
 
     def _read(self) -> None:
         try:
-            token = self.path.read_text().strip()
+            token = read_limited(self.path, SMALL_FILE).decode().strip()
         except OSError as error:
             if self._credential.authorization:
                 return

@@ -23,6 +23,7 @@ from openstack.exceptions import ConfigException
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
+from moorage.files import MEDIUM_FILE, check_size, read_failure
 
 from . import clouds_file
 from .cloud_errors import translate
@@ -196,9 +197,9 @@ def _check_connection(region: CloudRegion, origin: str) -> None:
     certificate = region.config.get("cert")
     paths = {"cacert": ca_file(region), "cert": certificate, "key": certificate and region.config.get("key")}
     for key, path in paths.items():
-        if path and not os.access(Path(path).expanduser(), os.R_OK):
+        if path and (fault := _file_fault(Path(path).expanduser())):
             place = f"OS_{key.upper()}" if _variable(key) else origin
-            raise InputError(f"{key} {path}", "no such file, or it may not be read", f"Correct it in {place}")
+            raise InputError(f"{key} {path}", fault, f"Correct it in {place}")
 
 
 def _is_http_url(url: str) -> bool:
@@ -238,3 +239,14 @@ def _unusable(error: Exception, origin: str) -> InputError:
         fix = "Check its spelling and indentation, and auth_type"
         return InputError(origin, f"auth.{unknown[1]} is not a setting of this auth_type", fix)
     return InputError(origin, "a setting has the wrong type, or a stray { or }", "Compare it with a working entry")
+
+
+def _file_fault(path: Path) -> str:
+    if not os.access(path, os.R_OK):
+        return "no such file, or it may not be read"
+
+    try:
+        check_size(path, MEDIUM_FILE)
+    except OSError as error:
+        return read_failure(error)
+    return "the file is empty" if path.is_file() and not path.stat().st_size else ""

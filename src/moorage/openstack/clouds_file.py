@@ -15,8 +15,8 @@ import yaml
 from moorage.core import yamltext
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
+from moorage.files import SMALL_FILE, read_failure, read_limited
 
-_MAX_BYTES: Final = 1024 * 1024
 _TEXT_KEY: Final = re.compile(r"\w*(password|passcode|secret|token|name|_id|_url)|auth_type|cacert|cert|key|profile")
 _SENT_AS_NONE: Final = re.compile(r"((user_|project_)?domain|project|tenant)_(id|name)")
 """openstacksdk turns an empty value of these keys into the text `None`."""
@@ -62,15 +62,11 @@ def read(path: str) -> CloudsFile:
 
 def _text_of(path: str) -> str:
     try:
-        with Path(path).open("rb") as file:
-            data = file.read(_MAX_BYTES + 1)
-        if len(data) > _MAX_BYTES:
-            raise InputError(path, "is larger than 1 MiB", "Check that it is the right file")
-        return yamltext.decode(data)
+        return yamltext.decode(read_limited(Path(path), SMALL_FILE))
     except UnicodeDecodeError:
         raise InputError(path, "is not UTF-8 text", "Save the file as UTF-8") from None
     except OSError as error:
-        raise InputError(path, (error.strerror or "cannot be read").lower(), "Check the path") from None
+        raise InputError(path, read_failure(error), "Check the path") from None
 
 
 def _parse(path: str, text: str) -> tuple[Any, Any]:

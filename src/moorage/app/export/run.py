@@ -15,6 +15,7 @@ from moorage.app.projected import documents
 from moorage.cinder.export import VolumeBackend, volume_backends
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
+from moorage.files import SMALL_FILE, read_limited
 from moorage.keystone.backend.reference import is_external
 from moorage.keystone.export import Identity, Logins, identity, logins
 from moorage.keystone.offline import Documents
@@ -106,7 +107,7 @@ def _kept_passphrase(out: Path) -> str | None:
     path = out / SECRETS / _PASSPHRASE_FILE
     fix = "Restore it, or delete it to generate a new one, which ends all OIDC sessions"
     try:
-        text = path.read_bytes().strip()
+        text = read_limited(path, SMALL_FILE).strip()
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:

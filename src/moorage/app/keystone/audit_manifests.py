@@ -11,6 +11,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import Key
 from moorage.core.unfilled import unfilled
 from moorage.core.yamlwrite import dump_all
+from moorage.files import MEDIUM_FILE, read_limited
 from moorage.keystone.audit import backends, external_keystone
 from moorage.keystone.audit.api import Api
 from moorage.keystone.audit.snapshot import Snapshot
@@ -80,4 +81,8 @@ def _host_files(current: Deployment, snapshot: Snapshot, notes: list[str]) -> Ho
 def _ca_bundle(api: Api) -> str | None:
     if api.ca_file is None or not api.url.startswith("https://"):
         return None
-    return certificates_in(api.ca_file.read_text(errors="replace")) if api.ca_file.is_file() else ""
+    return (
+        certificates_in(read_limited(api.ca_file, MEDIUM_FILE).decode(errors="replace"))
+        if api.ca_file.is_file()
+        else ""
+    )

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
 
 from moorage.core.errors import InputError
 from moorage.core.invisible import has_invisible
+from moorage.files import SMALL_FILE, FileTooLarge, read_limited
 from moorage.keystone.backend.ca_bundles import UnusableBundle, blocks, certificates
 from moorage.keystone.types.federation import MAX_GROUPS
 
 from .blocks import Grant
-
-_FILE_LIMIT: Final = 2**20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,14 +59,12 @@ def read_certificates(file: Path | None) -> str:
 def read_file(option: str, file: Path) -> bytes:
     """The message omits the path, because a user may have given the password in its place."""
     try:
-        with file.open("rb") as opened:
-            content = opened.read(_FILE_LIMIT + 1)
+        return read_limited(file, SMALL_FILE)
+    except FileTooLarge:
+        why = f"has more than {SMALL_FILE} bytes, which no Secret can store"
+        raise InputError(option, why, "Name a smaller file") from None
     except OSError as error:
         raise InputError(option, f"cannot be read: {error.strerror}", "Name an existing file") from None
-
-    if len(content) > _FILE_LIMIT:
-        raise InputError(option, f"has more than {_FILE_LIMIT} bytes, which no Secret can store", "Name a smaller file")
-    return content
 
 
 def read_secret(option: str, file: Path) -> str:

@@ -15,12 +15,11 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from moorage.core.digest import json_digest
 from moorage.core.errors import ExternalError, InputError, StorageError
-from moorage.files import write_atomic
+from moorage.files import LARGE_FILE, read_limited, write_atomic
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 
 FORMAT: Final = 1
-_LIMIT: Final = 64 * 2**20
 _RESTORE: Final = "It was left as it is. Restore the latest copy, or move it away to start a new state"
 
 
@@ -48,15 +47,14 @@ class State(BaseModel):
 def read_state(path: Path) -> State | None:
     """Return None if the file does not exist. Raises InputError if it is not an intact state."""
     try:
-        with path.open("rb") as file:
-            content = file.read(_LIMIT + 1)
+        content = read_limited(path, LARGE_FILE)
     except FileNotFoundError:
         return None
     except OSError as error:
         raise InputError(str(path), f"cannot be read: {error.strerror}", "Name a file with --state") from None
 
     try:
-        return _parse(path, json.loads(content) if len(content) <= _LIMIT else None)
+        return _parse(path, json.loads(content))
     except (ValueError, RecursionError):
         raise InputError(str(path), "is damaged, or is not a state file", _RESTORE) from None
 

@@ -13,6 +13,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.delegation.errors import Unavailable, forbidden
 from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_text
 
 from .rules import ACTIONS, BUILDING_BLOCKS, credentials, without_empty
 
@@ -54,8 +55,10 @@ class OsloPolicy(Policy):
 
 def _read_overrides(path: Path) -> dict[str, str]:
     try:
-        rules: object = policy.parse_file_contents(path.read_text(encoding="utf-8-sig"))
-    except (OSError, ValueError):
+        rules: object = policy.parse_file_contents(read_limited_text(path, MEDIUM_FILE))
+    except FileTooLarge as error:
+        raise InputError("policy.file", read_failure(error), "Check that it is the right file") from None
+    except (OSError, ValueError, RecursionError):
         rules = None
     if not isinstance(rules, dict) or not all(isinstance(item, str) for pair in rules.items() for item in pair):
         raise InputError("policy.file", "must be YAML that maps rule names to strings", "Quote each rule")

@@ -14,6 +14,7 @@ from cryptography import x509
 from moorage.core.errors import InputError
 from moorage.delegation.config import CertificateOptions
 from moorage.delegation.errors import invalid_client
+from moorage.files import MEDIUM_FILE, read_limited
 from moorage.linux import memfd_create
 
 from .bundles import Bundle, TrustBundles, svid_id
@@ -75,7 +76,11 @@ class ServerTls:
 
     def _read_identity(self) -> bytes:
         if self._certificate.cert_file and self._certificate.key_file:
-            return self._certificate.cert_file.read_bytes() + b"\n" + self._certificate.key_file.read_bytes()
+            return (
+                read_limited(self._certificate.cert_file, MEDIUM_FILE)
+                + b"\n"
+                + read_limited(self._certificate.key_file, MEDIUM_FILE)
+            )
         return self._bundle.own_svid
 
     def _new_context(self) -> ssl.SSLContext:

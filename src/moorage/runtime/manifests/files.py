@@ -12,6 +12,7 @@ from typing import NamedTuple
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.core.yamltext import Unreadable, decode, load_all
+from moorage.files import LARGE_FILE, FileTooLarge, read_failure, read_limited
 from moorage.runtime.manifests import gitops
 
 _SUFFIXES = (".yaml", ".yml", ".json")
@@ -33,9 +34,6 @@ class Manifest(NamedTuple):
     def key(self) -> Key:
         meta = self.object.get("metadata") or {}
         return Key(str(meta.get("namespace") or "default"), str(meta.get("name") or ""))
-
-
-_MAX_FILE_BYTES = 64 * 1024 * 1024
 
 
 class Note(NamedTuple):
@@ -60,9 +58,11 @@ def read(paths: Iterable[str], notes: list[Note] | None = None) -> list[Manifest
 def text_of(path: str) -> str:
     """Read a text file, or standard input for `-`."""
     try:
-        return decode(sys.stdin.buffer.read() if path == "-" else _content(Path(path)))
+        return decode(read_limited(sys.stdin.buffer, LARGE_FILE) if path == "-" else _content(Path(path)))
     except UnicodeDecodeError as error:
         raise InputError(path, f"not UTF-8 text at byte {error.start}", "Save the file as UTF-8") from error
+    except FileTooLarge as error:
+        raise InputError(path, read_failure(error), "Split it, or check that it is the right file") from error
     except OSError as error:
         reason = error.strerror or "cannot be read"
         raise InputError(path, reason.lower(), "Check the path and its permissions") from error
@@ -111,9 +111,7 @@ def _content(file: Path) -> bytes:
     inherited_pipe = stat.S_ISFIFO(facts.st_mode) and str(file).startswith(("/dev/fd/", "/dev/stdin", "/proc/self/fd/"))
     if not stat.S_ISREG(facts.st_mode) and not inherited_pipe:
         raise InputError(str(file), "is not a regular file", "Name a file, a folder, or - for standard input")
-    if facts.st_size > _MAX_FILE_BYTES:
-        raise InputError(str(file), f"has {facts.st_size} bytes, at most {_MAX_FILE_BYTES} are read", "Split it")
-    return file.read_bytes()
+    return read_limited(file, LARGE_FILE)
 
 
 def _documents(text: str, file: str) -> list[object]:

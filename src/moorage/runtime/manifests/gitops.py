@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, decode, false_space, load_all
+from moorage.files import LARGE_FILE, read_limited
 
 NO_RESOURCE: Final = "not a Kubernetes resource"
 _KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -53,7 +54,7 @@ def kustomize_fragments(files: Iterable[Path]) -> set[Path]:
     for file in files:
         if file.name in _KUSTOMIZATIONS:
             with suppress(OSError, UnicodeDecodeError, Unreadable, AttributeError, TypeError):  # kustomize reports it
-                for settings in load_all(decode(file.read_bytes())):
+                for settings in load_all(decode(read_limited(file, LARGE_FILE))):
                     found.update((file.parent / name).resolve() for name in _fragment_names(settings))
     return found
 

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import argparse
 import re
-import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import NamedTuple, cast
 
 from keystoneauth1.discover import EndpointData
@@ -21,6 +19,7 @@ from moorage_auth.transport import Json
 
 from . import service_checks
 from .client import Client, Workload
+from .files import read_file
 from .findings import Finding, judge_api, judge_comparison
 
 _JWT = re.compile(r"([\w-]+\.[\w-]+)(?:\.([\w-]*))?", re.ASCII)
@@ -113,11 +112,7 @@ class CheckGrants(command.Command):
 
 def _read_token(path: str) -> _Token:
     """Errors quote neither the content nor the path, which may be the token itself by mistake."""
-    try:
-        content = sys.stdin.buffer.read() if path == "-" else Path(path).read_bytes()
-    except OSError as error:
-        raise CommandError(f"--token-file: cannot read the file ({error.strerror}). Check its path.") from None
-
+    content = read_file("--token-file", path)
     if not (parts := _JWT.fullmatch(content.decode("ascii", "replace").strip())):
         raise CommandError("--token-file: must hold one JWT, with or without its signature. Remove any other text.")
     return _Token(parts[1], parts[2])

@@ -16,7 +16,7 @@ def public_keys(content: bytes, source: str) -> list[Json]:
     """Return the signature keys, with only their public members. Errors start with `source` and quote no content."""
     try:
         keys = json.loads(content)["keys"]
-    except (LookupError, TypeError, ValueError):
+    except (LookupError, TypeError, ValueError, RecursionError):
         keys = None
     if not isinstance(keys, list) or not all(isinstance(key, dict) for key in keys):
         raise CommandError(f'{source}: must be a JSON Web Key Set. Supply {{"keys": [...]}} with public keys.')

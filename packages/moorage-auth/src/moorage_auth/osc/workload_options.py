@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import argparse
 import re
-from pathlib import Path
 
 from osc_lib.exceptions import CommandError
 
 from moorage_auth.transport import Json
 
 from .cluster import Cluster
+from .files import read_file
 from .keys import public_keys
 
 SERVICE_ACCOUNT_PREFIX = "system:serviceaccount:"
@@ -114,13 +114,7 @@ def _claims(pairs: list[tuple[str, str]]) -> dict[str, str]:
 
 
 def _read_keys(path: str) -> list[Json]:
-    try:
-        content = Path(path).read_bytes()
-    except OSError as error:
-        # The path is not quoted, in case the keys themselves were passed in its place.
-        raise CommandError(f"--keys: cannot read the file ({error.strerror}). Check its path.") from None
-
-    return public_keys(content, "--keys")
+    return public_keys(read_file("--keys", path), "--keys")
 
 
 def _not_empty(text: str) -> str:
