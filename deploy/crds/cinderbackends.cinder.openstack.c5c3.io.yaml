@@ -12,6 +12,8 @@ spec:
     listKind: CinderBackendList
     plural: cinderbackends
     singular: cinderbackend
+    shortNames:
+    - volbackend
     categories:
     - moorage
   scope: Namespaced

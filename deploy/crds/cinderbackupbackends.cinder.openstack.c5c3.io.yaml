@@ -12,6 +12,8 @@ spec:
     listKind: CinderBackupBackendList
     plural: cinderbackupbackends
     singular: cinderbackupbackend
+    shortNames:
+    - backupbackend
     categories:
     - moorage
   scope: Namespaced

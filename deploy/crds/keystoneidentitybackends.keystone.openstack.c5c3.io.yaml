@@ -12,6 +12,8 @@ spec:
     listKind: KeystoneIdentityBackendList
     plural: keystoneidentitybackends
     singular: keystoneidentitybackend
+    shortNames:
+    - idbackend
     categories:
     - moorage
   scope: Namespaced

@@ -11,9 +11,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import click
 from tests.cli.conftest import EXAMPLE
 from tests.real.embedded import Embedded
 
+from moorage.cli import build
 from moorage.core.meta import JsonObject, Key, owner_reference, ref_of
 from moorage.keystone import KINDS
 from moorage.kube import resources
@@ -111,3 +113,23 @@ def add_pod(server, owner, name, logs, *, phase="Running", labels=None):
     status = {"status": {"phase": phase, "containerStatuses": statuses}}
     call(server, lambda client: client.create(resources.PODS, pod))
     call(server, lambda client: client.patch(resources.PODS, Key("openstack", name), status, subresource="status"))
+
+
+def all_commands(command=None, parent=None):
+    """Yield a context for each command and group."""
+    command = command or build()
+    context = click.Context(command, parent, info_name=command.name, terminal_width=78)
+    yield context
+
+    if isinstance(command, click.Group):
+        for name in command.list_commands(context):
+            yield from all_commands(command.get_command(context, name), context)
+
+
+def kubeconfig_for(listener, folder):
+    path = folder / "listener.kubeconfig"
+    path.write_text(
+        "current-context: a\ncontexts: [{name: a, context: {cluster: a, user: a}}]\nusers: [{name: a, user: {}}]\n"
+        f"clusters: [{{name: a, cluster: {{server: 'https://127.0.0.1:{listener.getsockname()[1]}'}}}}]\n"
+    )
+    return path

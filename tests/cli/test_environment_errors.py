@@ -49,7 +49,7 @@ async def test_status_fails_if_no_kind_is_permitted() -> None:
 def run_with_output(command, output):
     """Run with buffered output, which is Python's default but not that of many containers."""
     argv = [sys.executable, "-c", "from moorage.cli import main; main()", command]
-    env = os.environ | {"PYTHONUNBUFFERED": ""}
+    env = os.environ | {"PYTHONUNBUFFERED": "", "KUBECONFIG": os.devnull}
     return subprocess.run(argv, stdout=output, stderr=subprocess.PIPE, env=env, text=True, check=False, timeout=60)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 import pytest
+from tests.cli.harness import all_commands
 
 from moorage import __version__
 from moorage.cli import build
@@ -48,7 +49,10 @@ def test_bash_completes_commands_and_options(moorage, words, want):
     assert subprocess.run(["bash", "-c", script], env=env, capture_output=True, text=True).stdout.split() == [want]
 
 
-@pytest.mark.parametrize(("typed", "meant"), [("stauts", "status"), ("audit", "keystone audit")])
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [("stauts", "status"), ("audit", "keystone audit"), ("check", "doctor --installation"), ("describe", "tree")],
+)
 def test_an_unknown_command_gets_a_suggestion(moorage, typed, meant):
     done = moorage(typed)
     assert done.returncode == 2
@@ -62,3 +66,27 @@ def test_help_has_groups_and_needs_no_checkout():
 
     texts = [command.help or "" for _, commands in groups(build()) for command in commands.values()]
     assert not [text for text in (contexts[0].get_help(), *texts) if "examples/" in text]
+
+
+def test_examples_are_not_wrapped():
+    for context in all_commands():
+        for line in context.command.help.splitlines():
+            if "Example:" in line:
+                assert line.strip() in context.get_help()
+
+
+def test_help_command(moorage):
+    assert moorage("help", "secret", "create").stdout == moorage("secret", "create", "--help").stdout
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "-n openstack --kubeconfig chosen get pods",
+        "--kubeconfig=chosen secret create a --from-literal a=b",
+        "--kubeconfig other get pods --kubeconfig chosen",
+        "get pods --debug --kubeconfig chosen",
+    ],
+)
+def test_global_options_on_either_side(moorage, line):
+    assert "chosen: kubeconfig not found" in moorage(*line.split()).stderr

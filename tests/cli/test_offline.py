@@ -191,7 +191,7 @@ def test_unreachable_server_exits_3_and_is_named(moorage: Run, tmp_path) -> None
 
 
 @pytest.mark.parametrize(
-    "args", [("explain", "Keystone.spec"), ("crds",), ("version",), ("render", EXAMPLE, "--out", "o")]
+    "args", [("explain", "Keystone.spec"), ("crds",), ("version", "--client"), ("render", EXAMPLE, "--out", "o")]
 )
 def test_json_output_is_one_document(moorage: Run, args: tuple[object, ...]) -> None:
     done = moorage(*args, "--output", "json")

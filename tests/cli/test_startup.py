@@ -74,5 +74,5 @@ def test_command_table_matches_the_commands_help() -> None:
 
 def test_only_the_named_command_is_imported() -> None:
     assert not {name for name in _loaded("--help") if name.startswith("moorage.cli.")}
-    assert "moorage.cli.version" in _loaded("--debug", "version")
+    assert "moorage.cli.version" in _loaded("--debug", "version", "--client")
     assert "moorage.cli.status" not in _loaded("--help", "status")

@@ -94,11 +94,11 @@ def moorage_kinds() -> tuple[str, ...]:
     return tuple(kind.kind for kind in KINDS)
 
 
-def resource_named(name: str) -> ResourceType:
-    """Find a Moorage kind or a common built-in one, or raise InputError."""
+def built_in_resources() -> dict[str, ResourceType]:
+    """The common built-in kinds, by short name."""
     from moorage.kube import resources
 
-    built_in = {
+    return {
         "ns": resources.NAMESPACES,
         "secret": resources.SECRETS,
         "cm": resources.CONFIG_MAPS,
@@ -109,6 +109,11 @@ def resource_named(name: str) -> ResourceType:
         "sts": resources.STATEFUL_SETS,
         "job": resources.JOBS,
     }
+
+
+def resource_named(name: str) -> ResourceType:
+    """Find a Moorage kind or a common built-in one, or raise InputError."""
+    built_in = built_in_resources()
     for short, resource in built_in.items():
         if name.lower() in (short, resource.kind.lower(), resource.plural):
             return resource

@@ -9,6 +9,7 @@ from __future__ import annotations
 import gc
 import inspect
 import os
+import re
 import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 _GROUPS = {
     "Starter Commands": {
         "demo": ("demo", "Run a demo with real servers on this machine."),
-        "doctor": ("doctor", "Check this machine for missing prerequisites."),
+        "doctor": ("doctor", "Check this machine's prerequisites, or an installation."),
         "init": ("init", "Write commented starter manifests."),
     },
     "Manifest Commands": {
@@ -32,7 +33,7 @@ _GROUPS = {
         "render": ("render", "Write the objects and files that manifests produce."),
         "export": ("export", "Write the files that attach backends to an existing cloud."),
         "plan": ("plan", "Show what manifests would change in an existing Keystone."),
-        "diff": ("diff", "Show what applying manifests would change."),
+        "diff": ("diff", "Show what apply would change on a cluster or one machine."),
         "apply": ("apply", "Create or update the objects in manifests."),
         "delete": ("delete", "Delete resources and wait until they are gone."),
         "explain": ("explain", "Describe a kind or one of its fields."),
@@ -74,12 +75,15 @@ _GROUPS = {
     },
     "Other Commands": {
         "completion": ("completion", "Print a shell completion script."),
-        "version": ("version", "Print the versions of Moorage and Python."),
+        "version": ("version", "Print the versions of Moorage, Python and the operator."),
     },
 }
 COMMANDS = {name: entry for group in _GROUPS.values() for name, entry in group.items()}
 """The module and summary of each command. Summaries are repeated here so that `--help` imports no command."""
 COMPLETION_VARIABLE = "_MOORAGE_COMPLETE"
+_EQUIVALENTS = {"check": ["doctor --installation"], "describe": ["tree"]}
+"""Our commands for those that users know from flux and kubectl."""
+_TARGET_OPTIONS = ("-n", "--namespace", "--kubeconfig", "--context")
 
 
 class Moorage(click.Group):
@@ -92,7 +96,33 @@ class Moorage(click.Group):
         if cmd_name not in COMMANDS:
             return None
         command: click.Command = import_module(f"{__name__}.{COMMANDS[cmd_name][0]}").command
+        _unwrap_examples(command)
         return command
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """As in kubectl, accept `help COMMAND`, and global options on either side of the command."""
+        if args[:1] == ["help"]:
+            args = [*args[1:], "--help"]
+
+        end = args.index("--") if "--" in args else len(args)
+        debug = [word for word in args[:end] if word == "--debug"]
+        words = [word for word in args[:end] if word != "--debug"]
+        return super().parse_args(ctx, [*debug, *self._command_first(ctx, words), *args[end:]])
+
+    def _command_first(self, ctx: click.Context, words: list[str]) -> list[str]:
+        """Turn `-n openstack secret create` into `secret create -n openstack`."""
+        start = 0
+        while start < len(words) and words[start].partition("=")[0] in _TARGET_OPTIONS:
+            start += 1 if "=" in words[start] else 2
+        if not start:
+            return words
+
+        end = start
+        command: click.Command | None = self
+        while end < len(words) and isinstance(command, click.Group):
+            command = command.get_command(ctx, words[end])
+            end += 1
+        return [*words[start:end], *words[:start], *words[end:]]
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
         width = max(map(len, COMMANDS))
@@ -116,7 +146,7 @@ class Moorage(click.Group):
 
         parents = {name: self.get_command(ctx, name) for name in _GROUPS["Service Commands"]}
         nested = [f"{name} {word}" for name, parent in parents.items() if word in getattr(parent, "commands", ())]
-        return nested or get_close_matches(word, COMMANDS, cutoff=0.7)
+        return [*_EQUIVALENTS.get(word, ()), *nested] or get_close_matches(word, COMMANDS, cutoff=0.7)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         from click.shell_completion import CompletionItem
@@ -125,6 +155,15 @@ class Moorage(click.Group):
             CompletionItem(name, help=text) for name, (_, text) in COMMANDS.items() if name.startswith(incomplete)
         ]
         return commands + click.Command.shell_complete(self, ctx, incomplete)
+
+
+def _unwrap_examples(command: click.Command) -> None:
+    """Keep each example on one line, so that it can be pasted. Click does not wrap a paragraph after a backspace."""
+    if command.help:
+        command.help = re.sub(r"\n\n( *)Example:", "\n\n\\1\b\n\\1Example:", command.help)
+    if isinstance(command, click.Group):
+        for subcommand in command.commands.values():
+            _unwrap_examples(subcommand)
 
 
 def _print_version(context: click.Context, _option: click.Parameter, given: bool) -> None:
@@ -177,8 +216,11 @@ def main() -> None:
 
     root = build()
     if instruction := os.environ.get(COMPLETION_VARIABLE):
-        from click.shell_completion import shell_complete
+        from click.shell_completion import add_completion_class, shell_complete
 
+        from moorage.cli.completers import Bash
+
+        add_completion_class(Bash)
         sys.exit(shell_complete(root, {}, "moorage", COMPLETION_VARIABLE, instruction))
     try:
         with root.make_context("moorage", sys.argv[1:]) as context:

@@ -14,8 +14,12 @@ from moorage.cli import COMPLETION_VARIABLE
 def command(context: click.Context, shell: str) -> None:
     """Print a shell completion script.
 
-    Load it from `~/.bashrc` or `~/.zshrc` with `eval "$(moorage completion bash)"` or `eval "$(moorage completion
-    zsh)"`. For fish, save it as `~/.config/fish/completions/moorage.fish`.
+    It completes paths, kinds, starters and clouds. Names and namespaces need a server that responds within two seconds.
+
+    \b
+    In ~/.bashrc:    eval "$(moorage completion bash)"
+    In ~/.zshrc:     eval "$(moorage completion zsh)"
+    In config.fish:  moorage completion fish | source
 
     Example:  moorage completion bash
     """

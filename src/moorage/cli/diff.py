@@ -32,7 +32,10 @@ def command(
     kubeconfig: str | None,
     context: str | None,
 ) -> None:
-    """Show what applying manifests would change.
+    """Show what apply would change on a cluster or one machine.
+
+    Use `diff` before `apply`, to compare manifests with the objects that Moorage has stored. Use `plan` to compare them
+    with the domains, mappings and roles in an existing Keystone.
 
     Compares objects and rendered files using a server-side dry run. Secret values are shown as digests. Exits with
     status 1 if something would change, and 3 if the server refuses a document.

@@ -4,25 +4,44 @@ from __future__ import annotations
 
 import click
 
+from moorage.app.cluster import Target
 from moorage.cli.demo import DEMOS
-from moorage.cli.options import Output, output_option
+from moorage.cli.options import Output, context_option, kubeconfig_option, output_option
+from moorage.core.printable import printable
 
 
 @click.command("doctor")
 @click.argument("demo", type=click.Choice(DEMOS), required=False, help="Check for this demo instead of `moorage up`.")
+@click.option("--installation", is_flag=True, help="Check a running Moorage. Implied by --kubeconfig and --context.")
+@kubeconfig_option
+@context_option
 @output_option
-def command(demo: str | None, output: Output) -> None:
-    """Check this machine for missing prerequisites.
+def command(demo: str | None, installation: bool, kubeconfig: str | None, context: str | None, output: Output) -> None:
+    """Check this machine's prerequisites, or an installation.
 
     Checks what `moorage up` or a demo needs, and prints the command that installs the missing packages. Exits with
     status 1 if anything is missing.
 
+    With --installation, it checks the API server, the CRDs, the operator and its webhook instead, on a cluster or one
+    machine. This needs an administrator's kubeconfig, and changes nothing.
+
     Example:  moorage doctor cinder
     """
+    from moorage.app.installation import check_installation
     from moorage.app.machine.prerequisites import check_demo, check_machine, describe_missing, install_command
     from moorage.cli.output import print_json, print_table
 
-    checks = check_demo(demo) if demo else check_machine()
+    if installation or kubeconfig or context:
+        if demo:
+            raise click.UsageError("Check either a demo or an installation")
+        checks = check_installation(Target(kubeconfig, context))
+        ready = "Moorage is installed and running."
+        heading = "Failed"
+    else:
+        checks = check_demo(demo) if demo else check_machine()
+        ready = f"Ready for `moorage {f'demo {demo}' if demo else 'up'}`."
+        heading = "Missing"
+
     ok = all(check.ok for check in checks)
     if output is Output.json:
         items = [
@@ -34,7 +53,8 @@ def command(demo: str | None, output: Output) -> None:
     else:
         if passed := [(check.name, "ok", check.detail) for check in checks if check.ok]:
             print_table(("CHECK", "STATUS", "DETAIL"), passed)
-        ready = f"Ready for `moorage {f'demo {demo}' if demo else 'up'}`."
-        click.echo(f"\n{ready}" if ok else f"\nMissing:\n{describe_missing(checks)}")
+        click.echo(f"\n{ready}" if ok else f"\n{heading}:")
+        for line in describe_missing(checks).splitlines():
+            click.echo(printable(line))
     if not ok:
         raise click.exceptions.Exit(1)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from moorage.app.cluster import kind_named
+from moorage.cli import completers
 from moorage.cli.options import (
     Output,
     output_option,
@@ -13,7 +14,9 @@ from moorage.cli.output import print_json
 
 
 @click.command("explain")
-@click.argument("path", help="KIND or KIND.field.path, such as Keystone.spec.database.")
+@click.argument(
+    "path", help="KIND or KIND.field.path, such as Keystone.spec.database.", shell_complete=completers.kinds
+)
 @output_option
 def command(path: str, output: Output) -> None:
     """Describe a kind or one of its fields.

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.export.reasons import Reason
+from moorage.cli import completers
 from moorage.cli.options import Output, output_option, paths_argument
 from moorage.cli.output import print_json
 from moorage.core.printable import printable
@@ -27,7 +28,13 @@ LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rho
 @click.option(
     "--layout", type=click.Choice(LAYOUTS), default="plain", show_default=True, help="The tool that deploys the cloud."
 )
-@click.option("--document", multiple=True, metavar="URL=FILE", help="Use FILE in place of the metadata at URL.")
+@click.option(
+    "--document",
+    multiple=True,
+    metavar="URL=FILE",
+    help="Use FILE in place of the metadata at URL.",
+    shell_complete=completers.paths,
+)
 @click.option(
     "--current",
     type=click.Path(path_type=Path),

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import click
 
+from moorage.cli import completers
 from moorage.core.errors import InputError
 from moorage.core.unfilled import MARKER
 
@@ -44,6 +45,7 @@ _MODES: Final = {
 @click.argument(
     "kind",
     help="A Moorage kind, a backend type (ldap, active-directory, freeipa, oidc, saml, nfs, rbd), or sample-directory.",
+    shell_complete=completers.starters,
 )
 @click.option("--name", help="Name of the resource. Default: depends on the kind.")
 @click.option("--namespace", "-n", help="Namespace. Default: openstack, or pocket-id for the Pocket-ID kinds.")
@@ -59,7 +61,12 @@ _MODES: Final = {
 @click.option("--client-id", metavar="ID", help="Keystone's client at that provider. Default: keystone.")
 @click.option("--client-secret-file", type=_FILE, metavar="FILE", help="Its secret. Default: ask on the terminal.")
 @click.option("--cli-client-id", metavar="ID", help="Public client with which the openstack command logs in.")
-@click.option("--metadata", metavar="URL_OR_FILE", help="Inspect this metadata of a SAML provider.")
+@click.option(
+    "--metadata",
+    metavar="URL_OR_FILE",
+    help="Inspect this metadata of a SAML provider.",
+    shell_complete=completers.paths,
+)
 @click.option("--id-claim", metavar="NAME", help="Claim or attribute with the user's permanent ID. Default: a guess.")
 @click.option("--name-claim", metavar="NAME", help="The one with the user's name. Default: a guess.")
 @click.option("--groups-claim", metavar="NAME", help="The one with the user's groups. Default: a guess.")

@@ -6,6 +6,7 @@ import json
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import (
     Output,
@@ -19,7 +20,12 @@ from moorage.core.printable import printable
 @click.command("lint")
 @optional_paths_argument
 @filename_option
-@click.option("--old", multiple=True, help="Stored objects. A manifest with the same name is checked as an update.")
+@click.option(
+    "--old",
+    multiple=True,
+    help="Stored objects. A manifest with the same name is checked as an update.",
+    shell_complete=completers.paths,
+)
 @click.option("--prune", is_flag=True, help="Warn about objects that are only in --old, which a sync would delete.")
 @click.option("--strict", is_flag=True, help="Treat warnings as errors.")
 @output_option

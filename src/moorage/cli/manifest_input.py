@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorage.cli import completers
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
@@ -22,7 +23,9 @@ _FILENAME: dict[str, Any] = {
 filename_option = click.option("--filename", "-f", "filenames", **_FILENAME)
 long_filename_option = click.option("--filename", "filenames", **_FILENAME)
 """For `logs`, where -f means --follow."""
-optional_paths_argument = click.argument("paths", nargs=-1, help="Files, directories, or - for standard input.")
+optional_paths_argument = click.argument(
+    "paths", nargs=-1, help="Files, directories, or - for standard input.", shell_complete=completers.paths
+)
 
 
 def all_paths(filenames: tuple[str, ...], paths: tuple[str, ...]) -> tuple[str, ...]:

@@ -6,6 +6,7 @@ import json
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import (
     Output,
     output_option,
@@ -23,8 +24,16 @@ def command() -> None:
 
 
 @command.command("test")
-@click.argument("file", help="A backend manifest, a directory with one, mapping JSON, or - for standard input.")
-@click.option("--claims", help="File of claims, as JSON, YAML or `NAME: value` lines; - for standard input.")
+@click.argument(
+    "file",
+    help="A backend manifest, a directory with one, mapping JSON, or - for standard input.",
+    shell_complete=completers.paths,
+)
+@click.option(
+    "--claims",
+    help="File of claims, as JSON, YAML or `NAME: value` lines; - for standard input.",
+    shell_complete=completers.paths,
+)
 @click.option("--claim", multiple=True, help="One claim as NAME=VALUE. Separate several values with semicolons.")
 @click.option("--name", help="Name of the backend, if FILE contains several.")
 @output_option

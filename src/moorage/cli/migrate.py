@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from moorage.app.cluster import Target, with_client
+from moorage.cli import completers
 from moorage.cli.options import Output, all_namespaces_option, context_option, kubeconfig_option, output_option
 from moorage.cli.output import check_summary, print_json
 from moorage.core.printable import printable
@@ -20,7 +21,12 @@ def command() -> None:
 
 @command.command("check")
 @output_option
-@click.option("--namespace", "-n", help="Check only this namespace. Default: all, because CRDs apply to all.")
+@click.option(
+    "--namespace",
+    "-n",
+    help="Check only this namespace. Default: all, because CRDs apply to all.",
+    shell_complete=completers.namespaces,
+)
 @all_namespaces_option
 @kubeconfig_option
 @context_option

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from moorage.cli import completers
 from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
 
@@ -46,14 +47,27 @@ class Output(enum.StrEnum):
     json = "json"
 
 
-paths_argument = click.argument("paths", nargs=-1, required=True, help="Files, directories, or - for standard input.")
+paths_argument = click.argument(
+    "paths",
+    nargs=-1,
+    required=True,
+    help="Files, directories, or - for standard input.",
+    shell_complete=completers.paths,
+)
 output_option = click.option("--output", "-o", type=click.Choice(Output), default=Output.text, help="Output format.")
 data_option = click.option(
-    "--data", default="~/.local/share/moorage", help="Directory for the database, keys, volumes and logs."
+    "--data",
+    default="~/.local/share/moorage",
+    help="Directory for the database, keys, volumes and logs.",
+    shell_complete=completers.paths,
 )
-kubeconfig_option = click.option("--kubeconfig", help="Path of the kubeconfig. Default: the one that kubectl uses.")
+kubeconfig_option = click.option(
+    "--kubeconfig", help="Path of the kubeconfig. Default: the one that kubectl uses.", shell_complete=completers.paths
+)
 context_option = click.option("--context", help="Context of the kubeconfig.")
-namespace_option = click.option("--namespace", "-n", help="Namespace. Default: that of the context.")
+namespace_option = click.option(
+    "--namespace", "-n", help="Namespace. Default: that of the context.", shell_complete=completers.namespaces
+)
 all_namespaces_option = click.option(
     "--all-namespaces", "-A", "everywhere", is_flag=True, help="Include all namespaces."
 )
@@ -70,7 +84,10 @@ allowed_networks_option = click.option(
     help="Private networks in which provider metadata and ExternalKeystones may be reached, separated by commas.",
 )
 os_cloud_option = click.option(
-    "--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables."
+    "--os-cloud",
+    envvar="OS_CLOUD",
+    help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.",
+    shell_complete=completers.clouds,
 )
 fail_on_option = click.option(
     "--fail-on",

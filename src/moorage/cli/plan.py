@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.cluster import Target, with_client
+from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import Output, allowed_networks_option, context_option, namespace_option, output_option
 from moorage.cli.state import check_state_options, current_option, out_option, prune_option, state_option
@@ -22,10 +23,19 @@ if TYPE_CHECKING:
 @click.command("plan")
 @optional_paths_argument
 @filename_option
-@click.option("--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.")
+@click.option(
+    "--os-cloud",
+    envvar="OS_CLOUD",
+    help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.",
+    shell_complete=completers.clouds,
+)
 @click.option("--delete", is_flag=True, help="Plan the deletion of the manifests' backends.")
 @current_option
-@click.option("--kubeconfig", help="Also read Moorage's stored resources and Secrets from this cluster.")
+@click.option(
+    "--kubeconfig",
+    help="Also read Moorage's stored resources and Secrets from this cluster.",
+    shell_complete=completers.paths,
+)
 @context_option
 @state_option
 @out_option
@@ -49,6 +59,9 @@ def command(
     output: Output,
 ) -> None:
     """Show what manifests would change in an existing Keystone.
+
+    Use `plan` for the backends of an ExternalKeystone, to compare manifests with what that Keystone has. Use `diff` to
+    compare them with the objects that Moorage has stored on a cluster or one machine.
 
     Marks the changes that may widen access, cut access or change user IDs. It needs a system reader or an
     administrator, writes nothing, and uses a cluster only with --kubeconfig or --context.

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.cluster import Target, kind_named, with_client
+from moorage.cli import completers
 from moorage.cli.options import (
     Output,
     context_option,
@@ -26,7 +27,10 @@ if TYPE_CHECKING:
 
 _instance_option = click.option("--instance", help="Name of a PocketIDInstance. Needed if there are several.")
 _namespace_option = click.option(
-    "--namespace", "-n", help="Namespace of the instance or, with --url, of the manifests."
+    "--namespace",
+    "-n",
+    help="Namespace of the instance or, with --url, of the manifests.",
+    shell_complete=completers.namespaces,
 )
 
 
@@ -41,7 +45,11 @@ def command() -> None:
 @command.command("export")
 @_instance_option
 @click.option("--url", help="URL of a server that has no PocketIDInstance yet. Needs no cluster.")
-@click.option("--api-key-file", help="With --url: file with an administrator's API key; - for standard input.")
+@click.option(
+    "--api-key-file",
+    help="With --url: file with an administrator's API key; - for standard input.",
+    shell_complete=completers.paths,
+)
 @click.option("--users/--no-users", default=True, help="Include users.")
 @output_option
 @_namespace_option

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import (
     Output,
@@ -19,7 +20,13 @@ from moorage.core.printable import printable
 @optional_paths_argument
 @filename_option
 @click.option("--out", type=click.Path(path_type=Path), required=True, help="Directory to write to.")
-@click.option("--document", multiple=True, metavar="URL=FILE", help="Use FILE in place of the metadata at URL.")
+@click.option(
+    "--document",
+    multiple=True,
+    metavar="URL=FILE",
+    help="Use FILE in place of the metadata at URL.",
+    shell_complete=completers.paths,
+)
 @output_option
 def command(
     paths: tuple[str, ...], filenames: tuple[str, ...], out: Path, document: tuple[str, ...], output: Output

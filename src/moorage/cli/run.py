@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import (
     allowed_networks_option,
     context_option,
@@ -20,8 +21,18 @@ from moorage.cli.options import (
     multiple=True,
     help="Run only this system's controllers and webhooks: keystone, cinder, pocketid or delegation. Repeatable.",
 )
-@click.option("--kinds", multiple=True, help="Reconcile only this kind. Repeatable. Default: all.")
-@click.option("--namespace", "-n", help="Watch only this namespace. Default: the whole cluster.")
+@click.option(
+    "--kinds",
+    multiple=True,
+    help="Reconcile only this kind. Repeatable. Default: all.",
+    shell_complete=completers.kinds,
+)
+@click.option(
+    "--namespace",
+    "-n",
+    help="Watch only this namespace. Default: the whole cluster.",
+    shell_complete=completers.namespaces,
+)
 @click.option("--leader-elect/--no-leader-elect", default=True, help="Elect a leader among replicas with a Lease.")
 @click.option("--webhooks/--no-webhooks", default=True, help="Serve the admission webhooks.")
 @click.option("--webhook-bind", default="0.0.0.0:9443", help="Address of the admission webhooks.")
@@ -30,6 +41,7 @@ from moorage.cli.options import (
     "--webhook-certificates",
     metavar="FOLDER",
     help="Directory with tls.crt and tls.key, reloaded when they change. Default: self-signed certificates.",
+    shell_complete=completers.paths,
 )
 @click.option("--metrics-bind", default="0.0.0.0:8080", help="Address of /metrics.")
 @click.option("--health-bind", default="0.0.0.0:8081", help="Address of /healthz and /readyz.")

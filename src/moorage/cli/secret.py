@@ -8,6 +8,7 @@ import click
 
 from moorage.app.cluster import Target, key_named, resource_named, with_client
 from moorage.app.selection import Named
+from moorage.cli import completers
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
 from moorage.cli.output import print_warning
 
@@ -23,6 +24,7 @@ _files_option = click.option(
     multiple=True,
     metavar="[KEY=]PATH",
     help="A file, a directory with one file per key, or KEY=- for standard input. Can be repeated.",
+    shell_complete=completers.paths,
 )
 _literals_option = click.option(
     "--from-literal",

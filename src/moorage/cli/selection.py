@@ -10,6 +10,7 @@ import click
 
 from moorage.app.cluster import Target
 from moorage.app.selection import Selection
+from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, long_filename_option, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
 from moorage.cli.output import print_note
@@ -44,8 +45,13 @@ def resource_arguments(*, required: bool = True, short_filename: bool = True) ->
             callback(selection=selection_of(kind, name, filenames, target, required=required), **rest)
 
         decorators = (
-            click.argument("kind", required=False, help="Kind of the resource, such as Keystone, or KIND/NAME."),
-            click.argument("name", required=False, help="Name of the resource."),
+            click.argument(
+                "kind",
+                required=False,
+                help="Kind of the resource, such as Keystone, or KIND/NAME.",
+                shell_complete=completers.resources,
+            ),
+            click.argument("name", required=False, help="Name of the resource.", shell_complete=completers.names),
             filename_option if short_filename else long_filename_option,
             namespace_option,
             kubeconfig_option,

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 import click
 from click.core import ParameterSource
 
+from moorage.cli import completers
 from moorage.cli.confirmation import confirm
 from moorage.cli.options import allowed_networks_option
 from moorage.core.printable import printable
@@ -49,7 +50,12 @@ def state_options(callback: Callable[..., None]) -> Callable[..., None]:
 
     decorators = (
         state_option,
-        click.option("--os-cloud", envvar="OS_CLOUD", help="With --state: entry of clouds.yaml. Default: OS_CLOUD."),
+        click.option(
+            "--os-cloud",
+            envvar="OS_CLOUD",
+            help="With --state: entry of clouds.yaml. Default: OS_CLOUD.",
+            shell_complete=completers.clouds,
+        ),
         out_option,
         click.option("--yes", is_flag=True, help="With --state: do not ask for confirmation."),
         allowed_networks_option,

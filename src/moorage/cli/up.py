@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.machine_data import choose_data
 from moorage.cli.options import allowed_networks_option, data_option, positive_seconds, probe_interval_option
 
@@ -28,12 +29,19 @@ if TYPE_CHECKING:
     is_flag=True,
     help="Forget the private networks of the previous start, which otherwise stay allowed.",
 )
-@click.option("--image", multiple=True, metavar="NAME=FOLDER", help="An extra image, built from FOLDER/image.toml.")
+@click.option(
+    "--image",
+    multiple=True,
+    metavar="NAME=FOLDER",
+    help="An extra image, built from FOLDER/image.toml.",
+    shell_complete=completers.paths,
+)
 @click.option(
     "--nfs-mount",
     multiple=True,
     metavar="SERVER:PATH=FOLDER",
     help="Where this host has mounted the export of an NFS CinderBackend.",
+    shell_complete=completers.paths,
 )
 @click.option(
     "--publish",

@@ -4,23 +4,39 @@ from __future__ import annotations
 
 import json
 import platform
+from typing import Final
 
 import click
 
-from moorage.cli.options import (
-    Output,
-    output_option,
-)
+from moorage import __version__
+from moorage.cli.options import Output, context_option, kubeconfig_option, output_option
+from moorage.core.printable import printable
+
+_SERVER_SECONDS: Final = 3
 
 
 @click.command("version")
+@click.option("--client", is_flag=True, help="Do not contact a server.")
+@kubeconfig_option
+@context_option
 @output_option
-def command(output: Output) -> None:
-    """Print the versions of Moorage and Python.
+def command(client: bool, kubeconfig: str | None, context: str | None, output: Output) -> None:
+    """Print the versions of Moorage, Python and the operator.
+
+    The operator is left out unless it is found within three seconds. `moorage doctor --installation` shows why.
 
     Example:  moorage version -o json
     """
-    from moorage import __version__
-
     facts = {"moorage": __version__, "python": platform.python_version(), "system": platform.platform(terse=True)}
+    if not client and (operator := _operator_version(kubeconfig, context)):
+        facts["operator"] = printable(operator)
+
     click.echo(json.dumps(facts) if output is Output.json else "\n".join(f"{k}: {v}" for k, v in facts.items()))
+
+
+def _operator_version(kubeconfig: str | None, context: str | None) -> str | None:
+    from moorage.app.cluster import Target
+    from moorage.app.operator_version import running_operator
+    from moorage.app.quick_query import quick_query
+
+    return quick_query(Target(kubeconfig, context), lambda client, _: running_operator(client), _SERVER_SECONDS)

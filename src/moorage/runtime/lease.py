@@ -17,13 +17,17 @@ from typing import Any
 
 import structlog
 
+from moorage import __version__
 from moorage.core.errors import ExternalError, MoorageError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, annotations_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
 from moorage.kube.resources import LEASES
 
 _log = structlog.get_logger("moorage.lease")
+
+_VERSION = "moorage.internal/version"
+_VERSION_OF = "moorage.internal/version-of"
 
 
 class NotLeading(ExternalError):
@@ -132,14 +136,20 @@ class Election:
         try:
             lease = await self.client.get(LEASES, self.key)
         except NotFound:
-            await self.client.create(LEASES, self._fresh())
+            await self.client.create(LEASES, self._with_version(self._fresh()))
             return True
         spec = lease.get("spec") or {}
         holder = spec.get("holderIdentity") or ""
         if holder and holder != self.identity and not self._is_old(spec):
             return False
-        await self.client.replace(LEASES, {**lease, "spec": self._spec(spec, taken=holder != self.identity)})
+        claimed = {**lease, "spec": self._spec(spec, taken=holder != self.identity)}
+        await self.client.replace(LEASES, self._with_version(claimed))
         return True
+
+    def _with_version(self, lease: JsonObject) -> JsonObject:
+        metadata = lease["metadata"]
+        published = {**annotations_of(lease), _VERSION: __version__, _VERSION_OF: self.identity}
+        return {**lease, "metadata": {**metadata, "annotations": published}}
 
     def _is_old(self, spec: JsonObject) -> bool:
         """Whether we have seen another holder's Lease unchanged for its whole duration."""
@@ -163,6 +173,12 @@ class Election:
     def _fresh(self) -> JsonObject:
         spec = {**self._spec({}, taken=True), "leaseTransitions": 0}
         return {"metadata": {"name": self.key.name, "namespace": self.key.namespace}, "spec": spec}
+
+
+def leader_version(lease: JsonObject) -> str | None:
+    """The version that the holder published. An older release keeps the annotations of the leader before it."""
+    published = annotations_of(lease)
+    return published.get(_VERSION) if published.get(_VERSION_OF) == lease["spec"].get("holderIdentity") else None
 
 
 def _micro(moment: datetime) -> str:

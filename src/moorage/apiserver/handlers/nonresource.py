@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from itertools import accumulate
 
+from moorage import __version__
 from moorage.apiserver import openapiproto
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.openapi import openapi_v2, openapi_v3, openapi_v3_index
@@ -75,7 +76,7 @@ class Pages:
         return {
             "major": MAJOR,
             "minor": MINOR,
-            "gitVersion": f"v{MAJOR}.{MINOR}.{PATCH}+moorage",
+            "gitVersion": f"v{MAJOR}.{MINOR}.{PATCH}+moorage.{__version__}",
             "gitCommit": "",
             "gitTreeState": "clean",
             "buildDate": "2026-01-01T00:00:00Z",

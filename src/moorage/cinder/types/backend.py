@@ -143,6 +143,7 @@ KIND: Final = Kind(
     version=VERSION,
     kind="CinderBackend",
     plural="cinderbackends",
+    short_names=("volbackend",),
     model=CinderBackend,
     doc="A volume backend of a Cinder: an NFS export or a Ceph pool.",
     columns=(

@@ -77,6 +77,7 @@ KIND: Final = Kind(
     version=VERSION,
     kind="CinderBackupBackend",
     plural="cinderbackupbackends",
+    short_names=("backupbackend",),
     model=CinderBackupBackend,
     doc=_DOC,
     columns=(

@@ -14,6 +14,7 @@ from typing import Final
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import output_option
 from moorage.cli.output import print_warning
 from moorage.core.errors import InputError
@@ -60,7 +61,7 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
 @click.option("--until", metavar="TIME", callback=_parse_time, help="Only events before this time.")
 @click.option("--limit", type=click.IntRange(min=0), default=100, help="Show the last N events; 0 shows all.")
 @names_option
-@click.option("--os-cloud", help="Entry of clouds.yaml with which to look up names.")
+@click.option("--os-cloud", help="Entry of clouds.yaml with which to look up names.", shell_complete=completers.clouds)
 @output_option
 def audit(
     config_path: Path,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import output_option
 from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
@@ -22,9 +23,18 @@ if TYPE_CHECKING:
 @click.argument(
     "grantee", required=False, help="Client ID or display name of the service whose SVID is used, such as Heat."
 )
-@click.option("--svid-cert", default="/run/svid/svid.pem", help="Path of that service's X.509-SVID.")
-@click.option("--svid-key", default="/run/svid/svid.key", help="Path of its private key.")
-@click.option("--bundle", default="/run/svid/bundle.pem", help="Path of the trust bundle.")
+@click.option(
+    "--svid-cert",
+    default="/run/svid/svid.pem",
+    help="Path of that service's X.509-SVID.",
+    shell_complete=completers.paths,
+)
+@click.option(
+    "--svid-key", default="/run/svid/svid.key", help="Path of its private key.", shell_complete=completers.paths
+)
+@click.option(
+    "--bundle", default="/run/svid/bundle.pem", help="Path of the trust bundle.", shell_complete=completers.paths
+)
 @click.option("--skip", multiple=True, metavar="SERVICE", help="Name or type of a service to leave out. Repeatable.")
 @output_option
 @with_cloud

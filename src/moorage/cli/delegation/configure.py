@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import output_option
 from moorage.cli.output import print_json
 
@@ -23,9 +24,18 @@ from .options import config_option
 )
 @click.option("--service-type", help="The service's type in the catalog. Default: its official type and aliases.")
 @click.option("--spiffe-id", help="The service's SPIFFE ID. Default: spiffe://TRUST_DOMAIN/service/SERVICE.")
-@click.option("--svid-cert", default="/run/svid/svid.pem", help="Path of the X.509-SVID on the service's hosts.")
-@click.option("--svid-key", default="/run/svid/svid.key", help="Path of its private key.")
-@click.option("--bundle", default="/run/svid/bundle.pem", help="Path of the trust bundle.")
+@click.option(
+    "--svid-cert",
+    default="/run/svid/svid.pem",
+    help="Path of the X.509-SVID on the service's hosts.",
+    shell_complete=completers.paths,
+)
+@click.option(
+    "--svid-key", default="/run/svid/svid.key", help="Path of its private key.", shell_complete=completers.paths
+)
+@click.option(
+    "--bundle", default="/run/svid/bundle.pem", help="Path of the trust bundle.", shell_complete=completers.paths
+)
 @click.option("--workload-api-socket", help="Workload API address, for a service that can use it instead of files.")
 @config_option
 @output_option

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import positive_seconds
 from moorage.cli.output import print_json, print_table
 from moorage.core.errors import TransportError
@@ -40,7 +41,10 @@ def with_cloud(function: Callable[..., None]) -> Callable[..., None]:
     """Add the connection options, and pass a `Cloud` as the first argument."""
 
     @click.option(
-        "--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables."
+        "--os-cloud",
+        envvar="OS_CLOUD",
+        help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.",
+        shell_complete=completers.clouds,
     )
     @click.option(
         "--endpoint",

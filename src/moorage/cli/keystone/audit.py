@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from moorage.cli import completers
 from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
 from moorage.core.errors import MoorageError
 from moorage.core.printable import printable
@@ -43,6 +44,7 @@ _TIMEOUT: Final = 120
     multiple=True,
     metavar="PATH",
     help="Also check a keystone.DOMAIN.conf, or a folder or Secret manifest with such files. Repeatable.",
+    shell_complete=completers.paths,
 )
 @click.option(
     "--current",

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from moorage.app.cluster import Target, with_client
+from moorage.cli import completers
 from moorage.cli.options import Output, context_option, kubeconfig_option, namespace_option, output_option
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
@@ -23,8 +24,15 @@ _EXIT_CODES: Final = {"passed": 0, "failed": 1, "unknown": 3}
 @click.argument("user", required=False, help="The name with which the user logs in. Optional for single sign-on.")
 @click.option("--backend", metavar="NAME", help="Name of the backend. Default: the only one.")
 @click.option("--project", metavar="NAME", help="Require a role on this project. Default: any role.")
-@click.option("--claims", metavar="FILE", help="Explain the saved page of an earlier test login.")
-@click.option("--os-cloud", metavar="NAME", help="Test the user's command-line login, with this entry of clouds.yaml.")
+@click.option(
+    "--claims", metavar="FILE", help="Explain the saved page of an earlier test login.", shell_complete=completers.paths
+)
+@click.option(
+    "--os-cloud",
+    metavar="NAME",
+    help="Test the user's command-line login, with this entry of clouds.yaml.",
+    shell_complete=completers.clouds,
+)
 @namespace_option
 @output_option
 @kubeconfig_option

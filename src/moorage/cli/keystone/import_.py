@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from moorage.cli import completers
 from moorage.core.printable import printable
 
 
@@ -14,6 +15,7 @@ from moorage.core.printable import printable
     "files",
     nargs=-1,
     help="Domain files, folders or Secrets with them, mappings, or - for standard input.",
+    shell_complete=completers.paths,
 )
 @click.option(
     "--current",

@@ -468,6 +468,7 @@ KIND: Final = Kind(
     version=VERSION,
     kind="KeystoneIdentityBackend",
     plural="keystoneidentitybackends",
+    short_names=("idbackend",),
     model=KeystoneIdentityBackend,
     doc="KeystoneIdentityBackend attaches one external identity backend (LDAP, OIDC or SAML) to a Keystone.",
     categories=("moorage",),
