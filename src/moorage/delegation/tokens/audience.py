@@ -42,6 +42,9 @@ def narrow_audience(requested: Sequence[str], catalog: Collection[str], current:
         if registered is None:
             raise ApiError(400, "invalid_target", f"audience: {name} is not a service type in the catalog")
         if current and registered not in current:
+            # The catalog may list a service under several names. Keep the name that the token already has.
+            registered = next((held for held in current if _official(held) == _official(name)), None)
+        if registered is None:
             raise ApiError(400, "invalid_target", f"audience: cannot be widened; choose from {' '.join(current)}")
         chosen.add(registered)
     return sorted(chosen or current)
