@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorage.app.cluster import kind_named
+from moorage.app.cluster import kind_named, moorage_kinds
 from moorage.cli import completers
 from moorage.cli.options import (
     Output,
@@ -15,15 +15,21 @@ from moorage.cli.output import print_json
 
 @click.command("explain")
 @click.argument(
-    "path", help="KIND or KIND.field.path, such as Keystone.spec.database.", shell_complete=completers.kinds
+    "path",
+    required=False,
+    help="KIND or KIND.field.path, such as Keystone.spec.database.",
+    shell_complete=completers.kinds,
 )
 @output_option
-def command(path: str, output: Output) -> None:
+def command(path: str | None, output: Output) -> None:
     """Describe a kind or one of its fields.
 
     Example:  moorage explain KeystoneIdentityBackend.spec.ldap.url
     """
     from moorage.app.explain import describe, find
+
+    if path is None:
+        raise click.UsageError(f"Name one of the kinds {', '.join(moorage_kinds())}")
 
     name, *fields = path.split(".")
     kind = kind_named(name)

@@ -10,7 +10,8 @@ import click
 
 from moorage.app.export.reasons import Reason
 from moorage.cli import completers
-from moorage.cli.options import Output, output_option, paths_argument
+from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
+from moorage.cli.options import Output, output_option
 from moorage.cli.output import print_json
 from moorage.core.printable import printable
 
@@ -23,7 +24,8 @@ LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rho
 
 
 @click.command("export")
-@paths_argument
+@optional_paths_argument
+@filename_option
 @click.option("--out", type=click.Path(path_type=Path), required=True, help="Directory to write to.")
 @click.option(
     "--layout", type=click.Choice(LAYOUTS), default="plain", show_default=True, help="The tool that deploys the cloud."
@@ -51,6 +53,7 @@ LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rho
 @output_option
 def command(
     paths: tuple[str, ...],
+    filenames: tuple[str, ...],
     out: Path,
     layout: str,
     document: tuple[str, ...],
@@ -73,7 +76,7 @@ def command(
     """
     from moorage.app.export.run import export_files
 
-    result = export_files(paths, out, layout, document, current=current, accepted=accept)
+    result = export_files(all_paths(filenames, paths), out, layout, document, current=current, accepted=accept)
     problems = [
         *map(str, result.notes),
         *(f"{item.kind} {item.namespace}/{item.name}: warning: {item.message}" for item in result.warnings),

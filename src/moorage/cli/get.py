@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import key_named, moorage_kinds, resource_named, with_client
+from moorage.app.cluster import key_named, label_of, moorage_kinds, resource_named, with_client
 from moorage.app.get import read_table, value_of, with_secrets_hidden, without_managed_fields
 from moorage.app.selection import Named, Selection, read, served_resource
 from moorage.cli.options import all_namespaces_option
 from moorage.cli.output import print_json, print_note, print_table
 from moorage.cli.selection import resource_arguments
 from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -23,15 +24,19 @@ if TYPE_CHECKING:
 @resource_arguments(required=False)
 @all_namespaces_option
 @click.option(
-    "--output", "-o", type=click.Choice(["table", "wide", "yaml", "json"]), default="table", help="Output format."
+    "--output",
+    "-o",
+    type=click.Choice(["table", "wide", "yaml", "json", "name", "text"]),
+    default="table",
+    help="Output format.",
 )
 @click.option("--show-secrets", is_flag=True, help="Include secret values in YAML and JSON.")
 @click.option("--key", help="Print only this value of a Secret or ConfigMap, decoded.")
 def command(selection: Selection, output: str, show_secrets: bool, key: str | None) -> None:
     """Print one object, or all objects of a kind.
 
-    KIND is any kind that the server has, or `all` for Moorage's resources, workloads and Services. A table of events
-    ends with the newest.
+    KIND is any kind that the server has, a list such as `pods,svc`, or `all` for Moorage's resources, workloads and
+    Services. A table of events ends with the newest.
 
     Without --show-secrets, YAML and JSON have `***` in place of the values and annotations of Secrets, and of whatever
     looks like a password in other objects.
@@ -53,16 +58,21 @@ def command(selection: Selection, output: str, show_secrets: bool, key: str | No
             return
 
         is_all = is_list and selection.kind == "all"
+        kinds = selection.kind.split(",")
         if is_all:
             found = await _kinds_in_use(client, where)
         elif is_list:
-            found = [_whole_kind(await served_resource(client, selection.kind), where)]
+            found = [_whole_kind(await served_resource(client, kind), where) for kind in kinds]
         else:
             found = await selection.resolve(client, where, search=True)
 
-        if output in ("table", "wide"):
-            await _print_tables(client, found, wide=output == "wide", with_kind=is_all)
+        if output in ("table", "text", "wide"):
+            await _print_tables(client, found, wide=output == "wide", with_kind=is_all or len(kinds) > 1)
             return
+        if output == "name":
+            await _print_names(client, found)
+            return
+
         objects = [obj for named in found for obj in await _objects(client, named)]
         _print_objects(objects, output, as_list=selection.name is None, show_secrets=show_secrets)
 
@@ -98,6 +108,12 @@ async def _objects(client: Client, named: Named) -> list[JsonObject]:
     if named.key.name:
         return [await read(client, named)]
     return list((await client.list(named.resource, named.key.namespace)).items)
+
+
+async def _print_names(client: Client, found: list[Named]) -> None:
+    for named in found:
+        for obj in await _objects(client, named):
+            click.echo(printable(label_of(named.resource.kind, obj["metadata"]["name"])))
 
 
 async def _print_tables(client: Client, found: list[Named], *, wide: bool, with_kind: bool) -> None:

@@ -41,6 +41,7 @@ def command(
     Example:  moorage lint manifests/
     """
     from moorage.app.lint import lint_files
+    from moorage.runtime.manifests.lines import line_of
     from moorage.runtime.manifests.offline import unreadable
 
     if prune and not old:
@@ -59,7 +60,9 @@ def command(
             click.echo(printable(str(note)), err=True)
         for finding in result.findings:
             name = finding.name if finding.kind == "Namespace" else f"{finding.namespace}/{finding.name}"
-            where = f"{finding.file}: document {finding.document}: {finding.kind} {name}"
+            line = line_of(finding.file, finding.document, finding.path)
+            place = f"{finding.file}:{line}" if line else f"{finding.file}: document {finding.document}"
+            where = f"{place}: {finding.kind} {name}"
             click.echo(printable(f"{where}: {finding.severity}: {finding.message}"))
         errors = sum(1 for finding in result.findings if finding.severity == "error")
         warnings = len(result.findings) - errors

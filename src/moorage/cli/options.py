@@ -47,13 +47,6 @@ class Output(enum.StrEnum):
     json = "json"
 
 
-paths_argument = click.argument(
-    "paths",
-    nargs=-1,
-    required=True,
-    help="Files, directories, or - for standard input.",
-    shell_complete=completers.paths,
-)
 output_option = click.option("--output", "-o", type=click.Choice(Output), default=Output.text, help="Output format.")
 data_option = click.option(
     "--data",

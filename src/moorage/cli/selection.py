@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import functools
+import os
+import shlex
 from collections.abc import Callable
 from typing import Any
 
 import click
 
-from moorage.app.cluster import Target
+from moorage.app.cluster import Target, resource_named
 from moorage.app.selection import Selection
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, long_filename_option, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
 from moorage.cli.output import print_note
+from moorage.core.errors import InputError
+from moorage.core.printable import printable
 
 Callback = Callable[..., None]
 
@@ -22,6 +26,8 @@ def selection_of(
     kind: str | None, name: str | None, filenames: tuple[str, ...], target: Target, *, required: bool = True
 ) -> Selection:
     """Parse the arguments, or raise UsageError. Unless `required`, the kind and the name may be missing."""
+    if required and kind and name is None and _is_path(kind):
+        raise click.UsageError(f"To name the objects in manifests, use -f {printable(shlex.quote(kind))}")
     if kind is not None and "/" in kind:
         if name is not None:
             raise click.UsageError("Give either KIND/NAME or KIND NAME")
@@ -31,6 +37,17 @@ def selection_of(
     if required and not filenames and name is None:
         raise click.MissingParameter(param_hint="'NAME'", param_type="argument")
     return Selection(target, kind or "", name, read_manifests(filenames) if filenames else (), print_note)
+
+
+def _is_path(word: str) -> bool:
+    """Whether the word names a file or folder, and cannot be KIND or KIND/NAME."""
+    if not os.path.exists(word):
+        return False
+    try:
+        resource_named(word.partition("/")[0])
+    except InputError:
+        return True
+    return False
 
 
 def resource_arguments(*, required: bool = True, short_filename: bool = True) -> Callable[[Callback], Callback]:

@@ -33,3 +33,9 @@ class SecretText:
 
     def __reduce__(self) -> str:
         raise TypeError("SecretText cannot be pickled, because that would expose the secret")
+
+
+def whitespace_hint(password: SecretText) -> str:
+    """Advice for a password that was refused, or "". Spaces are never removed, because they may belong to it."""
+    text = password.reveal()
+    return "" if text == text.strip() else "The password starts or ends with whitespace; remove it if it is a mistake"

@@ -261,6 +261,15 @@ def load(text: str | bytes, repeated: list[str]) -> Any:
     return value
 
 
+def compose_all(text: str) -> list[yaml.Node]:
+    """Return the nodes of the documents that are not empty, with their positions, or raise Unreadable."""
+    loader = _Loader(text)
+    try:
+        return [node for node in iter(lambda: _next(loader), None) if node.tag != _NULL]
+    finally:
+        loader.dispose()
+
+
 def _next(loader: _Loader) -> yaml.Node | None:
     try:
         return loader.get_node() if loader.check_node() else None

@@ -105,7 +105,13 @@ class _Demo:
             f"init delegation --dev --auth-url {self.admin.url} --password-file password "
             f"--public-address 127.0.0.1:{self.public_port} --internal-address 127.0.0.1:{self.internal_port}"
         )
+        self._raise_timeout()
         return Command("delegation", [*MOORAGE, "delegation", "serve"], self.folder, self._environment)
+
+    def _raise_timeout(self) -> None:
+        """Keystone shares this host with everything else, and may respond slowly."""
+        config = Path(self.variables["MOORAGE_DELEGATION_CONFIG"])
+        config.write_text(config.read_text().replace("[keystone]\n", "[keystone]\ntimeout = 60\n"))
 
     async def create_grant(self) -> str:
         self.console.step("The administrator registers Heat by its SPIFFE ID, without a password")

@@ -43,6 +43,7 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
 @config_option
 @click.option(
     "--directory",
+    "--audit-directory",
     "directories",
     multiple=True,
     type=click.Path(exists=True, file_okay=False, path_type=Path),

@@ -76,7 +76,7 @@ def create(
 ) -> None:
     """Grant roles on your current project.
 
-    GRANTEE is the client ID or display name of a service.
+    GRANTEE is the client ID or display name of a service. To grant to a workload, use the `openstack` command.
 
     Example:  moorage delegation grant create heat --role member
     """
@@ -100,7 +100,9 @@ def create(
 @grant.command("list")
 @click.option("--grantor", "grantor_user_id", help="Only grants from this user: an ID, NAME or NAME@DOMAIN.")
 @click.option("--project", "project_id", help="Only grants on this project: an ID, NAME or NAME@DOMAIN.")
-@click.option("--client", "grantee_client_id", help="Only grants to the service with this name or client ID.")
+@click.option(
+    "--client", "--service", "grantee_client_id", help="Only grants to the service with this name or client ID."
+)
 @click.option("--workload", help="Only grants to this workload: NAME or PROJECT/NAME.")
 @click.option("--enabled/--disabled", default=None, help="Only grants in this state.")
 @click.option("--received", is_flag=True, help="Grants that other users gave to you.")

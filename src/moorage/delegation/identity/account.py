@@ -12,7 +12,7 @@ from typing import Final, Literal
 import structlog
 
 from moorage.core.errors import InputError
-from moorage.core.secret import SecretText
+from moorage.core.secret import SecretText, whitespace_hint
 from moorage.delegation import metrics
 from moorage.delegation.config import KeystoneOptions, read_secret
 from moorage.delegation.errors import Unavailable
@@ -138,6 +138,8 @@ class Account(Identity):
 
         self._retry_at[password] = utcnow() + delay
         _log.warning("keystone_login_refused", cause=cause, option=_PASSWORD_OPTION, in_file=password == self._in_file)
+        if cause == "credentials" and (hint := whitespace_hint(password)):
+            _log.warning("keystone_password_has_whitespace", option=_PASSWORD_OPTION, hint=hint)
 
     def _read_file(self) -> None:
         with suppress(InputError, OSError):  # the file may be missing or empty while it is replaced

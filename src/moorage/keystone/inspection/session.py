@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from ldap3 import Connection
 
 from moorage.core.errors import InputError, RefusedError, TransportError
-from moorage.core.secret import SecretText
+from moorage.core.secret import SecretText, whitespace_hint
 from moorage.keystone.backend.ldap.connection import ConnectionFailed, anonymous, bound
 from moorage.keystone.backend.ldap.products import Product, RootEntry, read_root_entry
 from moorage.keystone.backend.ldap.target import Target
@@ -39,8 +39,10 @@ def session(server: Server, password: SecretText) -> Iterator[Session]:
         with bound(_target(server, password), server.url) as connection:
             yield Session(connection, server)
     except ConnectionFailed as failed:
-        error = RefusedError if failed.result.bind_refused else TransportError
-        raise error(failed.result.message.replace("spec.ldap.url", "--url")) from None
+        message = failed.result.message.replace("spec.ldap.url", "--url")
+        if failed.result.bind_refused:
+            raise RefusedError(message, fix=whitespace_hint(password)) from None
+        raise TransportError(message) from None
 
 
 def bind_name(name: str, root: RootEntry) -> str:

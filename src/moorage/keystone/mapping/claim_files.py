@@ -74,7 +74,11 @@ def parse_json(path: str, text: str) -> dict[str, Any]:
     try:
         found = json.loads(text)
     except (ValueError, RecursionError) as error:
-        place = f"line {error.lineno}, column {error.colno}" if isinstance(error, json.JSONDecodeError) else "somewhere"
+        place = (
+            f"line {error.lineno}, column {error.colno}"
+            if isinstance(error, json.JSONDecodeError)
+            else "a value that is too large or deep"
+        )
         raise InputError(path, f"is not valid JSON at {place}", _SHAPE) from error
     if not isinstance(found, dict):
         raise InputError(path, "is JSON but not an object", _SHAPE)
