@@ -121,7 +121,7 @@ def test_schema_has_seventeen_cel_rules() -> None:
 def test_names_columns_and_finalizer() -> None:
     crd = KIND.crd()["spec"]
     assert crd["names"]["plural"] == "keystoneidentitybackends"
-    assert "shortNames" not in crd["names"]
+    assert crd["names"]["shortNames"] == ["idbackend"]
     columns = [column["name"] for column in crd["versions"][0]["additionalPrinterColumns"]]
     assert columns == ["Ready", "Domain", "Keystone", "Type", "Reason", "Health", "Age"]
     assert CONTROLLER.finalizer == FINALIZER == "keystone.openstack.c5c3.io/identitybackend"
