@@ -55,15 +55,15 @@ ROWS = [("Keystone", at, trouble) for at, trouble in enumerate(OF_KEYSTONE)]
 ROWS += [("the proxy", at, trouble) for at, trouble in enumerate(OF_SIDECAR)]
 
 
-def _rows(component: str) -> list[list[str]]:
-    """The cells of a section's tables. A heading that is a response replaces the first cell of its rows."""
+def _rows(component: str) -> list[tuple[str, str]]:
+    """The response and the log line of each cause that a section lists."""
     section = PAGE.read_text().partition(f"## Responses from {component}\n")[2].partition("\n## ")[0]
     rows = []
     for part in section.split("\n### ")[1:]:
-        heading, *lines = part.splitlines()
-        for line in [line for line in lines if line.startswith("| ")][1:]:
-            first, *cells = (cell.strip() for cell in re.split(r"(?<!\\)\|", line.strip("|")))
-            rows.append([heading if heading[0].isdigit() else first, *cells])
+        heading, *causes = part.split("\n- ")
+        for cause in causes:
+            logged = re.search(r"^  Log: (.*)", cause, re.MULTILINE)
+            rows.append((heading.strip(), logged[1] if logged else ""))
     return rows
 
 
@@ -78,7 +78,7 @@ def _quoted(cell: str) -> Iterator[str]:
 async def test_guide_row_matches_the_response_and_the_log(
     env: StandaloneKeystone, component: str, at: int, scenario: login_failures.Scenario
 ) -> None:
-    symptom, _, logged, _ = _rows(component)[at]
+    symptom, logged = _rows(component)[at]
     log = (env.server if component == "Keystone" else env.proxy).process.log
     before = log.stat().st_size
     response = await scenario(env)
