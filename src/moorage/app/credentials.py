@@ -157,7 +157,7 @@ async def _endpoint(client: Client, owner: Keystone | Cinder, notes: list[str]) 
         if internal and isinstance(error, NotFound):
             return None
         service = None
-    if service is not None and _on_one_machine(service):
+    if service is not None and is_on_one_machine(service):
         address = published_address(service, port) or f"{service['spec']['clusterIP']}:{port}"
         return f"http://{address}/v3"
     if internal:
@@ -168,7 +168,7 @@ async def _endpoint(client: Client, owner: Keystone | Cinder, notes: list[str]) 
     return public
 
 
-def _on_one_machine(service: JsonObject) -> bool:
+def is_on_one_machine(service: JsonObject) -> bool:
     """Only one-machine mode has loopback ClusterIPs."""
     try:
         return ip_address(service["spec"].get("clusterIP", "")).is_loopback

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import sys
 from functools import partial
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import click
 
 from moorage.cli import completers
+from moorage.cli.output import print_warning
 from moorage.core.errors import InputError
 from moorage.core.unfilled import MARKER
 
@@ -85,7 +87,8 @@ def command(
     """Write commented starter manifests.
 
     Includes the Secrets that the resource needs. Passwords that Moorage sets are generated. Credentials of other
-    systems are `<REPLACE with ...>` placeholders, which `lint` and `apply` reject. No file is ever overwritten.
+    systems are `<REPLACE with ...>` placeholders, which `lint` and `apply` reject. No file is ever overwritten:
+    an existing one is kept, which is an error only if options ask for other content.
 
     A backend refers to the Keystone, ExternalKeystone or Cinder in FOLDER, if there is exactly one, and takes its
     namespace.
@@ -106,6 +109,15 @@ def command(
     given = {name: value for name, value in options.items() if value not in (None, False, ())}
     _check_options(context, starter, given)
 
+    is_plain = not given and namespace is None
+    if out and is_plain and os.path.isfile(out / destination.file_name):
+        click.echo(f"kept {out / destination.file_name}, which already exists")
+        return
+
+    parent = destination.parent
+    if parent.is_ambiguous:
+        print_warning(f"{out} has several services, so the backend refers to {parent.kind} {parent.name}; check that")
+
     if given and starter != "keystone":
         text = _inspect(destination, given, to_file=out is not None)
     else:
@@ -122,7 +134,7 @@ def command(
     if not given and _EXAMPLE_ADDRESS.search(text):
         unfinished.append("the example addresses")
     edit = f"Replace {' and '.join(unfinished)}" if unfinished else "Review it"
-    click.echo(f"{edit}, then run: moorage apply -f {path}", err=True)
+    click.echo(f"{edit}, then run: moorage apply --wait -f {path}", err=True)
 
 
 def _check_options(context: click.Context, starter: str, given: dict[str, Any]) -> None:

@@ -19,6 +19,14 @@ def without_user(url: str) -> str:
     return _USER.sub("//", url, count=1)
 
 
+def host_of(url: str) -> str:
+    """Return the host in lower case, or "" if the URL is malformed."""
+    try:
+        return urlsplit(url).hostname or ""
+    except ValueError:
+        return ""
+
+
 def url_fault(url: str) -> str:
     """Return why a URL is invalid or unsafe, or ""."""
     if not url.startswith(_SCHEMES):

@@ -5,17 +5,20 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import Final, TypeVar
 
-from moorage.app.credentials import read_credentials
+from moorage.app.credentials import is_on_one_machine, read_credentials
 from moorage.app.service_lookup import find_keystone
+from moorage.core.cluster_domain import service_of
 from moorage.core.errors import InputError, MoorageError, RefusedError
 from moorage.core.invisible import has_controls
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_data
+from moorage.core.urls import host_of
 from moorage.http.client import Calls
 from moorage.keystone.backend.external.address import auth_url_fault
 from moorage.keystone.backend.external.connection import bundle_context, login_of
@@ -33,7 +36,7 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
-from moorage.kube.resources import SECRETS
+from moorage.kube.resources import SECRETS, SERVICES
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.clusters.proxy import ProxiedHttp
@@ -126,7 +129,24 @@ async def _target(client: Client, backend: KeystoneIdentityBackend, ldap: Ldap) 
         raise MoorageError("spec.ldap.bindCredentialsSecretRef", credentials.message, "Create or correct that Secret")
 
     ca = (secrets[ldap.tls.ca_bundle_secret_ref.name] or {}).get("ca.crt", b"") if ldap.tls else None
-    return target_of(ldap, backend.spec.extra_options or {}, credentials, ca)
+    target = target_of(ldap, backend.spec.extra_options or {}, credentials, ca)
+    return replace(target, addresses=await _machine_addresses(client, target.urls))
+
+
+async def _machine_addresses(client: Client, urls: Iterable[str]) -> tuple[tuple[str, str], ...]:
+    """Pair each Service's host name with its address, which a command reaches only in one-machine mode."""
+    addresses = {}
+    for host in map(host_of, urls):
+        if (named := service_of(host)) is None:
+            continue
+
+        name, namespace = named
+        with suppress(Forbidden, NotFound):
+            service = await client.get(SERVICES, Key(namespace, name))
+            if is_on_one_machine(service):
+                addresses[host] = service["spec"]["clusterIP"]
+
+    return tuple(addresses.items())
 
 
 async def _secret(client: Client, namespace: str, name: str) -> JsonObject | None:

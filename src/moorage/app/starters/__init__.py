@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from moorage.app.cluster import kind_named
 from moorage.core import names
 from moorage.core.errors import InputError
+from moorage.core.meta import text_at
 
 from .parents import Destination, Parent, find_parent
 from .public_access import NO_ACCESS, PublicAccess
@@ -101,6 +102,8 @@ def _parent_fields(parent: Parent, name: str) -> dict[str, str]:
     if not parent.is_external:
         return {
             "parent": f"name: {scalar(parent.name)}",
+            "keystone": parent.name,
+            "admin_user": json.dumps(text_at(parent.manifest, "spec", "bootstrap", "adminUser") or "admin"),
             "federation_hint": (
                 "The Keystone needs spec.bootstrap.publicEndpoint and spec.federation: see `moorage init keystone`."
             ),

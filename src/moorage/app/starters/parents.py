@@ -24,6 +24,7 @@ class Parent(NamedTuple):
     ldap_ca_file: str = ""
     image_tag: str = ""
     manifest: JsonObject | None = None
+    is_ambiguous: bool = False
 
     @property
     def is_found(self) -> bool:
@@ -72,7 +73,9 @@ def find_parent(folder: Path | None, kinds: Sequence[str], namespace: str | None
         for item in (_resources(folder) if folder else ())
         if item.kind in kinds and namespace in (None, item.namespace)
     }
-    return found.popitem()[1] if len(found) == 1 else Parent(kinds[0], kinds[0].lower())
+    if len(found) == 1:
+        return found.popitem()[1]
+    return Parent(kinds[0], kinds[0].lower(), is_ambiguous=bool(found))
 
 
 def _resources(folder: Path) -> Iterator[Parent]:

@@ -14,6 +14,7 @@ from ldap3.core import results
 
 from moorage.core.cluster_domain import is_cluster_local
 from moorage.core.remote_errors import redact
+from moorage.core.urls import host_of
 from moorage.keystone.backend.ldap.connection import ConnectionFailed, bound, without_userinfo
 from moorage.keystone.backend.ldap.products import Product, read_root_entry
 from moorage.keystone.backend.ldap.result import ProbeResult
@@ -54,7 +55,8 @@ def read_user(target: Target, ldap: Ldap, name: str) -> DirectoryUser | ProbeRes
 
 
 def _read_from(url: str, target: Target, ldap: Ldap, name: str) -> DirectoryUser | ProbeResult:
-    if is_cluster_local(url):
+    has_address = host_of(url) in dict(target.addresses)
+    if is_cluster_local(url) and not has_address:
         return ProbeResult("False", "AddressUnreachable", f"{without_userinfo(url)}: names a Service in the cluster")
     try:
         with bound(target, url) as connection:
