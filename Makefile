@@ -18,7 +18,7 @@ DIST ?= dist
 
 # Debian packages, by purpose. Each target installs only those that it uses.
 APT := tools/debian-packages
-PODS := bubblewrap mmdebstrap
+PODS := bubblewrap mmdebstrap uidmap
 CEPH := ceph-common ceph-mgr ceph-mon ceph-osd
 SWIFT := swift swift-proxy swift-account swift-container swift-object python3-keystonemiddleware
 NFS_VM := qemu-system-x86 busybox-static cpio kmod

@@ -19,9 +19,10 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
   - Overview: index.md
   - Get started:
       - guides/install.md
+      - guides/tutorial.md
+      - guides/one-machine.md
       - concepts.md
       - guides/demo.md
-      - guides/one-machine.md
       - guides/kubernetes.md
       - guides/everyday-commands.md
       - supported.md

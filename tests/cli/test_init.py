@@ -58,8 +58,18 @@ def test_files_are_private_and_never_overwritten(moorage, tmp_path):
     file = tmp_path / "cloud" / "keystone.yaml"
     written = file.read_text()
     assert file.stat().st_mode & 0o777 == 0o600
-    assert moorage("init", "keystone", "--out", "cloud").returncode == 2
+    assert moorage("init", "keystone", "--out", "cloud").returncode == 0
+    for other_content in (("-n", "other"), ("--public-url", "https://127.0.0.1/v3")):
+        assert moorage("init", "keystone", "--out", "cloud", *other_content).returncode == 2
     assert file.read_text() == written
+
+
+def test_a_guessed_service_is_reported(moorage):
+    moorage("init", "keystone", "--out", ".")
+    assert "warning" not in moorage("init", "ldap", "--out", ".").stderr
+
+    moorage("init", "externalkeystone", "--out", ".")
+    assert "warning" in moorage("init", "oidc", "--out", ".").stderr
 
 
 @pytest.mark.parametrize(

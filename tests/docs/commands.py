@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import pairwise
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
@@ -47,8 +48,8 @@ CINDER = (
 """Pages that need a Ceph cluster, in this order: each continues from the one before."""
 KUBERNETES = "docs/guides/kubernetes.md"
 """The page whose commands tests/cluster runs."""
-ONE_MACHINE = "docs/guides/one-machine.md"
-"""The page whose commands tests/installed runs."""
+FIRST_PAGES = ("README.md", *(f"docs/guides/{name}.md" for name in ("tutorial", "one-machine", "keystone", "ldap")))
+"""A new user's pages, which tests/installed runs in this order."""
 PROGRAMS = ("moorage", "kubectl", "make", "export", "KEEP=1")
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _FILE_NAME = re.compile(r"# ([\w-]+\.yaml)\n")
@@ -68,6 +69,14 @@ def commands(page: str, heading: str = "") -> list[str]:
 def blocks(page: str, heading: str = "", language: str = "bash") -> list[str]:
     """The fenced blocks of a page or a section, exactly as a reader would paste them."""
     return [match[2] for match in _FENCE.finditer(_section(page, heading)) if match[1] == language]
+
+
+def steps(page: str) -> Iterator[tuple[str, str]]:
+    """Each bash block of a page, with the output that the next block shows, if any."""
+    fences = _FENCE.findall(_section(page, ""))
+    for (language, block), (following, output) in pairwise([*fences, ("", "")]):
+        if language == "bash":
+            yield block, output if following == "text" else ""
 
 
 def _block_commands(language: str, block: str) -> list[str]:

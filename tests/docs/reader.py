@@ -24,13 +24,6 @@ from tests.real.kubectl import MACHINE
 
 from moorage.core.meta import JsonObject
 
-RUN_ELSEWHERE = {
-    "make demo": "a machine of its own; its steps are those of tests/e2e/one_machine",
-    "make demo DEMO=workload": "run by tests/delegation/integrations/test_workload_demo.py",
-    "make test": "run by .ci/run",
-}
-"""Command -> where it is run instead."""
-
 
 def copy(folder: Path) -> Path:
     """Copy the repository files that the commands use."""

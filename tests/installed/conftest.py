@@ -69,14 +69,14 @@ def venv(request):
 
 @dataclass
 class Shell:
-    """Runs pasted text in an empty home directory. Only the docs' data directory and port are replaced."""
+    """Runs pasted text in an empty home directory. Only the docs' port is replaced."""
 
     venv: Path
     home: Path
     port: int
 
     def __call__(self, text):
-        script = text.replace("5000", str(self.port)).replace("/var/lib/moorage", str(self.home / "data"))
+        script = text.replace("5000", str(self.port))
         environment = user_environment() | {"HOME": str(self.home), "XDG_CACHE_HOME": str(default_cache().parents[1])}
         environment["PATH"] = f"{self.venv}/bin:{environment['PATH']}"
         return run("bash", "-euo", "pipefail", "-c", script, cwd=self.home, env=environment)
@@ -87,5 +87,6 @@ def shell(venv, tmp_path):
     shell = Shell(venv, tmp_path, free_port())
     yield shell
     with contextlib.ExitStack() as stack:
+        stack.callback(shell, "moorage down")
         for lock in tmp_path.glob("*/lock"):
             stack.callback(shell, f"moorage down --data {lock.parent.name}")

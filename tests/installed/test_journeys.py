@@ -4,13 +4,18 @@ import json
 
 import pytest
 import yaml
-from tests.docs.commands import ONE_MACHINE, blocks, commands
+from tests.docs.commands import blocks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-START, STOP = blocks("README.md", "Run your own", "shell")
-UP = START[: START.index("\nexport ")]
-LOGIN = START[START.index("curl ") :]
+[README] = blocks("README.md", "Run your own")
+DATA = ".local/share/moorage"
+UP = README.splitlines()[0]
+STOP = "moorage down\n"
+LOGIN = """curl -sS --fail-with-body http://127.0.0.1:5000/v3/auth/tokens --json '{"auth": {
+  "identity": {"methods": ["password"], "password": {"user": {"name": "fry", "password": "fry", "domain": {"name": "planetexpress"}}}},
+  "scope": {"project": {"name": "delivery", "domain": {"name": "planetexpress"}}}}}'"""
+START = README + LOGIN
 
 
 def user_of(output):
@@ -18,8 +23,7 @@ def user_of(output):
 
 
 def saved_credentials(shell):
-    [save] = [command for command in commands(ONE_MACHINE) if "keystone credentials" in command]
-    shell(f"{save} --kubeconfig data/kubeconfig")
+    shell(f"moorage keystone credentials --out moorage-clouds.yaml --kubeconfig {DATA}/kubeconfig")
     return (shell.home / "moorage-clouds.yaml").read_text()
 
 
@@ -45,13 +49,13 @@ def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
     assert user_of(shell(START)) == fry
     assert saved_credentials(shell) == credentials
     assert own_clouds.read_text() == "clouds: {prod: {}}"
-    shell("moorage backup backup.tar.gz --data data")
+    shell("moorage backup backup.tar.gz")
 
     shell(STOP + STOP)
-    assert user_of(shell(f"{UP}\n{LOGIN}")) == fry
+    assert user_of(shell(f"moorage up --detach\n{LOGIN}")) == fry
 
     shell(f"{STOP}moorage restore backup.tar.gz --data restored")
-    up, stop = (command.replace("/var/lib/moorage", "restored") for command in (UP, STOP))
+    up, stop = f"{UP} --data restored", "moorage down --data restored\n"
     assert user_of(shell(f"{up}\n{LOGIN}")) == fry
 
     [cloud] = yaml.safe_load(credentials)["clouds"].values()
@@ -63,19 +67,8 @@ def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
         assert admin_login(shell, "changed")["token"]["user"]["id"] == admin
         assert admin_login(shell, first_password)["error"]["code"] == 401
 
-    for name in ("data", "restored"):
+    for name in (DATA, "restored"):
         assert "background task failed" not in (shell.home / name / "up.log").read_text()
-
-
-@pytest.mark.parametrize("venv", ["newest"], indirect=True)
-@pytest.mark.acceptance
-def test_one_machine_guide_can_be_repeated(shell):
-    *steps, stop = blocks(ONE_MACHINE)
-    script = "".join([*steps, "openstack user list --domain planetexpress -f value -c Name\n", stop])
-    assert "fry" in shell(script).splitlines()
-    again = shell(script)
-    assert "secret/keystone-admin unchanged" in again
-    assert "fry" in again.splitlines()
 
 
 def test_grant_is_redeemed_and_revoked(shell):

@@ -1,0 +1,99 @@
+"""A new user reads the first pages in order: from a wheel, without root, with no image and with clouds of their own."""
+
+import re
+import sys
+
+import pytest
+from tests.docs.commands import FIRST_PAGES, steps
+from tests.e2e import example
+from tests.real.directory import directory
+from tests.real.ordinary_user import ordinary_user
+from tests.real.ports import free_port
+from tests.real.wheels import run
+from uv import find_uv_bin
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+
+OWN_FILES = {
+    ".config/openstack/clouds.yaml": "clouds: {production: {auth: {auth_url: http://127.0.0.1:1/v3, password: mine}}}",
+    "clouds.yaml": "clouds: {staging: {auth: {auth_url: http://127.0.0.1:1/v3, password: mine}}}",
+    ".kube/config": """current-context: mine
+contexts: [{name: mine, context: {cluster: mine, user: mine}}]
+clusters: [{name: mine, cluster: {server: https://127.0.0.1:1}}]
+users: [{name: mine, user: {token: mine}}]""",
+}
+SHOWS_A_FAULT = re.compile("DANGEROUS|cannot log in|error:|ChangeHeldBack")
+AUDIT_THE_TRIAL = "moorage keystone credentials --out trial.yaml; OS_CLIENT_CONFIG_FILE=trial.yaml moorage keystone audit --os-cloud moorage"
+
+
+@pytest.fixture(params=["system", pytest.param("3.14", marks=pytest.mark.acceptance)])
+def user(request, wheels):
+    with ordinary_user() as user:
+        python = sys.executable
+        if request.param != "system":
+            conda = user.folder / "conda"
+            run(
+                "micromamba",
+                "create",
+                "-qy",
+                "-p",
+                conda,
+                "--override-channels",
+                "-c",
+                "conda-forge",
+                f"python={request.param}",
+            )
+            python = conda / "bin/python"
+
+        # One environment for each command, as pipx has it.
+        for name, requirement in {"moorage": wheels["moorage"], "openstack": "python-openstackclient"}.items():
+            venv = user.folder / name
+            run(find_uv_bin(), "venv", "--python", python, venv)
+            run(find_uv_bin(), "pip", "install", "--compile-bytecode", "--python", venv, requirement)
+            user.run(f"mkdir -p .local/bin; ln -s {venv}/bin/{name} .local/bin/")
+        user.run("export PATH=~/.local/bin:$PATH")
+
+        for name, text in OWN_FILES.items():
+            user.run(f"printf %s '{text}' | install -D -m 600 /dev/stdin {name}")
+
+        yield user
+        user.run("moorage down")
+
+
+def read(user, page, port):
+    """Run a page's blocks, check the output that it shows, and yield each block with its real output."""
+    for block, shown in steps(page):
+        script = block.replace("5000", str(port)).replace("moorage keystone audit --os-cloud NAME", AUDIT_THE_TRIAL)
+        output = user.run(script, status=1 if SHOWS_A_FAULT.search(shown) else 0)
+
+        for line in shown.splitlines():
+            pattern = ".*".join(re.escape(" ".join(part.split())) for part in line.split("..."))
+            assert re.search(pattern, re.sub(" +", " ", output)), f"{page}: {line}\n{output}"
+        yield block, output
+
+
+def fill_in(starter, url):
+    text = re.sub("<REPLACE.*>", example.BIND_PASSWORD, starter.read_text())
+    text = text.replace("ldaps://ldap.example.org", url).replace("dc=example,dc=org", "dc=planetexpress,dc=com")
+    starter.write_text(text.replace("ou=groups", "ou=people"))
+
+
+def test_first_pages_follow_on(user, tmp_path):
+    *first_pages, attach = FIRST_PAGES
+    port = free_port()
+    applies = [output for page in first_pages for block, output in read(user, page, port) if "moorage apply" in block]
+
+    assert all("secret/keystone-admin unchanged" in output for output in applies[1:])
+    assert user.run("openstack domain list -f value -c Name").split() == ["Default"]
+
+    with directory(tmp_path) as own:
+        outputs = {}
+        for block, output in read(user, attach, port):
+            outputs[block.strip()] = output
+            if "moorage init" in block:
+                fill_in(user.home / "cloud/ldap-corp.yaml", own.url)
+
+    assert "professor" in outputs["openstack user list --domain corp"]
+    assert "professor" not in user.run("openstack user list --domain corp")
+    assert {name: (user.home / name).read_text() for name in OWN_FILES} == OWN_FILES
+    assert "background task failed" not in (user.home / ".local/share/moorage/up.log").read_text()
