@@ -18,7 +18,7 @@ DIST ?= dist
 
 # Debian packages, by purpose. Each target installs only those that it uses.
 APT := tools/debian-packages
-PODS := bubblewrap mmdebstrap uidmap
+PODS := bubblewrap mmdebstrap
 CEPH := ceph-common ceph-mgr ceph-mon ceph-osd
 SWIFT := swift swift-proxy swift-account swift-container swift-object python3-keystonemiddleware
 NFS_VM := qemu-system-x86 busybox-static cpio kmod
@@ -76,7 +76,7 @@ e2e: .venv/.ready  ## run the tests on real Keystone, OpenLDAP, Apache, database
 	@$(PYTEST) -m "e2e and not conformance and not soak and not acceptance" $(or $(TESTS),tests)
 
 installed: .venv/.ready  ## test the wheels outside the checkout, with the newest and the oldest dependencies (needs root)
-	@$(APT) $(PODS) slapd curl python3-venv
+	@$(APT) $(PODS) slapd curl python3-venv uidmap
 	@$(PY) -m pytest -m "not acceptance" $(or $(TESTS),tests/installed)
 
 conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA and Keycloak (installed once, cached)
@@ -86,7 +86,7 @@ conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA 
 	@$(PYTEST) -m "conformance and not record and not soak and not acceptance" $(or $(TESTS),tests/conformance tests/delegation tests/e2e/drill tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema)
 
 servers: .venv/.ready  ## run e2e, installed and conformance in one session, which is faster than one after the other
-	@$(APT) $(TEST_SERVERS) python3-venv jq lua5.1 $(JAVA)
+	@$(APT) $(TEST_SERVERS) python3-venv uidmap jq lua5.1 $(JAVA)
 	@$(PY) tools/conformance.py
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m "(e2e or conformance) and not record and not soak and not acceptance" $(or $(TESTS),--with-installed tests)
@@ -96,7 +96,7 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 	@MOORAGE_CONTRACT=1 $(PY) -m pytest -v --tb=short tests/pocketid/contract/test_operations.py
 
 acceptance: .venv/.ready  ## run the slow suites, and the tests on other releases (needs root; not in CI)
-	@$(APT) $(TEST_SERVERS) python3-venv haproxy $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV) $(LEMONLDAP)
+	@$(APT) $(TEST_SERVERS) python3-venv uidmap haproxy $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV) $(LEMONLDAP)
 	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud cinder-csi opentofu tofu-provider
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)

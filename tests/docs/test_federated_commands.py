@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 from tests.docs.commands import FEDERATED, commands
-from tests.docs.reader import RUN_ELSEWHERE, Reader, copy
+from tests.docs.reader import Reader, copy
 from tests.e2e.cloud import BACKEND, Cloud, holds
 from tests.e2e.example import QUICK
 from tests.e2e.federation import manifests
@@ -85,9 +85,8 @@ async def test_page_commands_succeed(page: str, running: FederatedMachine, reade
     reader.environment = {**reader.environment, "TOKEN": running.idp.token(ACME, "alice", "cli")}
     async with client(running) as on:
         for command in commands(page):
-            if command not in RUN_ELSEWHERE:
-                await reader.run(command)
-                await _manual_steps(command, running, on)
+            await reader.run(command)
+            await _manual_steps(command, running, on)
         if page in DETACHED_BY_PAGE:
             await on.gone(BACKEND, DETACHED_BY_PAGE[page])
             assert await on.domain(DETACHED_BY_PAGE[page]) is None

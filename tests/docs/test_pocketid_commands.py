@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import pytest
 from tests.cli import pocketid_harness
 from tests.docs.commands import POCKETID, ROOT, commands
-from tests.docs.reader import RUN_ELSEWHERE, BareMachine, Reader, copy
+from tests.docs.reader import BareMachine, Reader, copy
 from tests.fakes.pocketid import API_KEY, Fake, running
 from tests.real.process import poll
 
@@ -67,8 +67,7 @@ async def test_page_commands_succeed(page: str, reader: Reader, fake: Fake) -> N
     before = await credentials(reader, "my-app") if page == ROTATE else {}
     fake.journal.clear()
     for command in commands(page):
-        if command not in RUN_ELSEWHERE:
-            await reader.run(command)
+        await reader.run(command)
     if page == ADOPT:
         assert [f"{entry.method} {entry.path}" for entry in fake.journal.writes()] == []
         assert fake.authenticates("wiki", pocketid_harness.WIKI_SECRET)

@@ -1,5 +1,7 @@
 """Both distributions work at each end of their declared dependency ranges."""
 
+import sys
+
 import pytest
 from tests.delegation.releases.hosts import AUTH_TESTS, SELF_CONTAINED_TESTS
 from tests.docs.commands import ROOT
@@ -39,3 +41,13 @@ def test_plugins_and_middleware_pass_their_tests(venv, wheels, tmp_path):
     options = ("--confcutdir", AUTH_TESTS, "-p", "no:cacheprovider", "-W", "ignore", "-m", "not e2e and not acceptance")
     environment = user_environment() | {"PYTHONPATH": str(tmp_path)}
     run(venv / "bin/python", "-m", "pytest", *options, *files, cwd=ROOT, env=environment)
+
+
+def test_overridden_private_methods_work_with_the_newest_libraries(newest):
+    """The readers of clouds.yaml and of domain files depend on internals of openstacksdk and oslo.config."""
+    (libraries,) = newest.glob("lib/python*/site-packages")
+    files = ("tests/openstack/test_clouds.py", "tests/cli/test_keystone_import.py")
+    options = ("-p", "no:cacheprovider", "-W", "ignore", "-m", "not e2e and not acceptance")
+
+    environment = user_environment() | {"PYTHONPATH": str(libraries)}
+    run(sys.executable, "-m", "pytest", *options, *files, cwd=ROOT, env=environment)

@@ -6,7 +6,7 @@ import sys
 import pytest
 from tests.docs.commands import FIRST_PAGES, steps
 from tests.e2e import example
-from tests.real.directory import directory
+from tests.real.directory import slapd
 from tests.real.ordinary_user import ordinary_user
 from tests.real.ports import free_port
 from tests.real.wheels import run
@@ -86,7 +86,7 @@ def test_first_pages_follow_on(user, tmp_path):
     assert all("secret/keystone-admin unchanged" in output for output in applies[1:])
     assert user.run("openstack domain list -f value -c Name").split() == ["Default"]
 
-    with directory(tmp_path) as own:
+    with slapd(tmp_path) as own:
         outputs = {}
         for block, output in read(user, attach, port):
             outputs[block.strip()] = output

@@ -33,7 +33,7 @@ def recipe(heading: str) -> JsonObject:
     """The fields of the spec that the guide shows under a heading."""
     match = re.search(rf"## {heading}\n.*?```yaml\n(.*?)```", GUIDE.read_text(), re.DOTALL)
     assert match is not None
-    return dict(yaml.safe_load(match[1]))
+    return dict(yaml.safe_load(match[1].replace("corp", LDAP)))
 
 
 @pytest.fixture(scope="module")
