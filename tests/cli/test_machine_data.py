@@ -14,9 +14,8 @@ from tests.cli.runner import run_moorage
 from moorage.app.machine.remembered_options import (
     RECORD,
     earlier_options,
-    remember_publications,
-    remembered_networks,
-    remembered_publications,
+    remember_options,
+    remembered_options,
 )
 from moorage.core.errors import StorageError
 from moorage.node.network.publish import PUBLISHED, parse_publications
@@ -105,20 +104,53 @@ def test_status_says_how_to_start_a_stopped_machine(run, stopped):
     assert f"`moorage up --detach --data '{stopped}'`" in done.stderr
 
 
-def test_ports_are_remembered_only_for_the_same_host_and_directory(stopped, tmp_path, monkeypatch):
-    assert remembered_publications(stopped) == ()
-    remember_publications(stopped, PORTS)
-    assert remembered_publications(stopped) == PORTS
+LOCAL = {"publish": ["a/b=127.0.0.1:5000"], "allow-private-networks": ["127.0.0.0/24"]}
+PORTABLE = {"log-level": ["info"]}
 
-    assert remembered_publications(shutil.copytree(stopped, tmp_path / "copy")) == ()
+
+def test_addresses_are_reused_only_on_the_same_host_and_directory(stopped, tmp_path, monkeypatch):
+    assert remembered_options(stopped) == ({}, {})
+    remember_options(stopped, LOCAL | PORTABLE)
+    assert remembered_options(stopped) == (LOCAL | PORTABLE, {})
+
+    assert remembered_options(shutil.copytree(stopped, tmp_path / "copy")) == (PORTABLE, LOCAL)
     monkeypatch.setattr(socket, "gethostname", lambda: "another-host")
-    assert remembered_publications(stopped) == ()
+    assert remembered_options(stopped) == (PORTABLE, LOCAL)
 
 
-def test_a_damaged_record_is_reported(stopped):
-    (stopped / RECORD).write_text("[]")
-    with pytest.raises(StorageError, match="--no-publish"):
-        remembered_publications(stopped)
+def test_a_restore_drops_addresses_even_with_the_same_host_name_and_path(run, stopped):
+    remember_options(stopped, LOCAL | PORTABLE)
+    run("backup", "all.tar.gz")
+    shutil.rmtree(stopped)
+
+    done = run("restore", "all.tar.gz", "--data", stopped)
+
+    assert "--allow-private-networks=127.0.0.0/24 --publish=a/b=127.0.0.1:5000" in done.stderr
+    assert remembered_options(stopped) == (PORTABLE, LOCAL)
+
+
+def test_the_record_of_release_0_4_is_read_and_replaced(stopped):
+    ports = {"publish": LOCAL["publish"]}
+    (stopped / "published.json").write_text(json.dumps({"machine": f"{socket.gethostname()}:{stopped}"} | ports))
+    assert remembered_options(stopped).reused == ports
+
+    remember_options(stopped, {})
+    assert remembered_options(stopped) == ({}, {})
+
+
+@pytest.mark.parametrize("text", ["[]", "{", '{"machine": "", "port": 1}', '{"machine": "", "data": ["/"]}'])
+def test_a_damaged_record_is_reported(stopped, text):
+    (stopped / RECORD).write_text(text)
+    with pytest.raises(StorageError, match="delete it"):
+        remembered_options(stopped)
+
+
+@pytest.mark.slow
+def test_an_unusable_remembered_option_stops_the_start(run, stopped):
+    remember_options(stopped, {"nfs-mount": [f"nfs.test:/volumes={stopped}/missing"]})
+    done = run("up", "--data", stopped)
+    assert done.returncode == 2
+    assert "--forget nfs-mount" in done.stderr
 
 
 def test_earlier_options_can_be_pasted():
@@ -157,22 +189,20 @@ def test_no_publish_forgets_the_ports(listens_after_start, tmp_path):
     port = unused_port()
     data = tmp_path / "data"
     data.mkdir()
-    remember_publications(data, parse_publications([f"default/web={port}"]))
+    remember_options(data, {"publish": [f"default/web={port}"]})
 
     assert not listens_after_start(port, "--no-publish")
-    assert remembered_publications(data) == ()
+    assert remembered_options(data) == ({}, {})
 
 
 @pytest.mark.slow
-def test_a_restart_keeps_its_private_networks_until_they_are_cleared(run, tmp_path):
-    def start(*options):
-        try:
-            done = run("up", "--detach", "--data", "data", *options)
-        finally:
-            run("down", "--data", "data")
-        assert done.returncode == 0, done.stderr
-        return "allowing 127.0.0.0/24" in done.stderr, list(map(str, remembered_networks(tmp_path / "data")))
+def test_a_restart_keeps_its_options_until_they_are_cleared(listens_after_start, tmp_path):
+    port = unused_port()
+    data = tmp_path / "data"
+    assert listens_after_start(port, f"--metrics-bind=127.0.0.1:{port}", "--allow-private-networks=127.0.0.0/24")
 
-    assert start("--allow-private-networks", "127.0.0.0/24") == (False, ["127.0.0.0/24"])
-    assert start() == (True, ["127.0.0.0/24"])
-    assert start("--no-private-networks") == (False, [])
+    assert listens_after_start(port)
+    assert "reusing --allow-private-networks=127.0.0.0/24 --metrics-bind" in (data / "up.log").read_text()
+
+    assert not listens_after_start(port, "--forget", "metrics-bind", "--no-private-networks")
+    assert remembered_options(data) == ({}, {})

@@ -1,6 +1,7 @@
 """`moorage wait` gives up early only on a hold that needs a user's decision."""
 
 import asyncio
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -9,6 +10,7 @@ from moorage.cli import wait_loop
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import RefusedError
 from moorage.core.meta import Key
+from moorage.keystone.backend.reference import KEYSTONES
 from moorage.keystone.types.backend import KIND
 
 
@@ -45,3 +47,18 @@ async def test_hold_of_a_later_resource(states, condition, ends_early, monkeypat
 
     with pytest.raises(RefusedError, match="held back.*corp" if ends_early else "gave up.*slow"):
         await wait_loop.follow_all(None, waits, 30 if ends_early else 0.05, "a while")
+
+
+async def test_failed_image_build_ends_the_wait(monkeypatch):
+    async def until(client, resource, key, on_lost):
+        yield {"kind": "Keystone", "metadata": {"name": "keystone", "namespace": "openstack"}}
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr("moorage.app.waiting.until", until)
+    monkeypatch.setattr(wait_loop, "_BRIEF_STATE_SECONDS", 0)
+    container = {"state": {"waiting": {"reason": "ImageBuildFailed", "message": "no mirror"}}}
+    client = AsyncMock()
+    client.list.return_value.items = [{"status": {"containerStatuses": [container]}}]
+
+    with pytest.raises(RefusedError, match="image build failed.*no mirror"):
+        await wait_loop.follow_change(client, [Named(KEYSTONES, Key("openstack", "keystone"))], 5, "5s")

@@ -72,7 +72,7 @@ def _require_running(target: Target) -> None:
 
     data = machine_of(target.kubeconfig, target.context)
     if data is not None and process_in(data, State.RUNNING) is None:
-        fix = f"Start it with `moorage up --detach {data_flag(data)}` and your usual options"
+        fix = f"Start it with `moorage up --detach {data_flag(data)}`"
         raise ConnectionFailed(str(data), "the machine is not running", fix)
 
 

@@ -30,6 +30,7 @@ def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]
     """Print a table whose last column is a message.
 
     On a terminal, each row has its colour, and messages wrap at words. They go below the row if the column is narrow.
+    If the row is still too wide, the column before the message goes below it too.
     """
     if not sys.stdout.isatty():
         print_table(header, rows)
@@ -39,6 +40,11 @@ def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]
     widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header) - 1)]
     start = sum(widths) + 2 * len(widths)
     columns = shutil.get_terminal_size().columns
+    if start - 2 > columns:
+        start -= widths.pop() + 2
+        header = (*header[:-2], header[-1])
+        rows = [(*row[:-2], ": ".join(filter(None, row[-2:]))) for row in rows]
+
     beside = columns - start >= _MESSAGE_WIDTH
     indent = " " * (start if beside else 2)
     plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 import click
@@ -23,12 +24,16 @@ def command(archive: Path, data: str) -> None:
     """
     from moorage.app.backup.restore import restore_backup
     from moorage.app.machine.data_lock import data_flag
+    from moorage.app.machine.remembered_options import as_arguments, remembered_options
 
     folder = choose_data(data, follow_kubeconfig=False)
     restore_backup(archive, folder)
     click.echo(f"restored {archive} to {folder}")
     click.echo(f"next: moorage up {data_flag(folder)}")
-    print_note("a backup has no options of `moorage up`, so add those that you need, such as --publish")
+    if dropped := shlex.join(as_arguments(remembered_options(folder).dropped)):
+        print_note(f"add those of the original's options that are right for this host: {dropped}")
+    else:
+        print_note("add the options of `moorage up` that you need, such as --publish")
     print_note(
         "Ceph pools and NFS exports are not restored; with a Cinder, run `moorage cinder audit --compare-storage`"
     )

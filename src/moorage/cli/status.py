@@ -11,9 +11,7 @@ from moorage.app.cluster import kind_named, moorage_kinds, with_client
 from moorage.app.selection import Selection, read
 from moorage.app.status import State, explanation, idle_since, nothing_declared, state_of, states
 from moorage.cli.options import (
-    Output,
     all_namespaces_option,
-    output_option,
 )
 from moorage.cli.output import age, print_json, print_warning, print_wrapped_table
 from moorage.cli.selection import resource_arguments
@@ -31,9 +29,9 @@ if TYPE_CHECKING:
 @click.option(
     "--watch", "-w", is_flag=True, help="Print again whenever something changes. Reconnects if the server restarts."
 )
-@output_option
+@click.option("--output", "-o", type=click.Choice(["text", "json", "yaml"]), default="text", help="Output format.")
 @all_namespaces_option
-def command(selection: Selection, watch: bool, output: Output) -> None:
+def command(selection: Selection, watch: bool, output: str) -> None:
     """Show whether each resource is ready and, if not, why.
 
     Shows the whole namespace, unless you give a kind, one resource or manifests. In one-machine mode, it shows all
@@ -85,7 +83,7 @@ def command(selection: Selection, watch: bool, output: Output) -> None:
 
 
 async def _watch(
-    client: Client, namespace: str, current: Callable[[], Awaitable[list[State]]], shown: list[State], output: Output
+    client: Client, namespace: str, current: Callable[[], Awaitable[list[State]]], shown: list[State], output: str
 ) -> list[State]:
     """Print each change for as long as the output is read, and return the last states."""
     from moorage.app.waiting import changes, retrying
@@ -125,8 +123,13 @@ async def _full_disk(client: Client) -> str:
     return ""
 
 
-def _print(found: list[State], output: Output, nothing: str = "") -> None:
-    if output is Output.json:
+def _print(found: list[State], output: str, nothing: str = "") -> None:
+    if output == "yaml":
+        from moorage.core.yamlwrite import dump_all
+
+        click.echo("---\n" + dump_all(state.to_wire() for state in found), nl=False)
+        return
+    if output == "json":
         print_json([state.to_wire() for state in found])
         return
     if not found:

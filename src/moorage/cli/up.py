@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import getpass
 import sys
-from typing import TYPE_CHECKING
+from contextlib import suppress
+from functools import partial
+from typing import Any
 
 import click
 
+from moorage.app.machine.remembered_options import NAMES, as_arguments, remembered_options
 from moorage.cli import completers
 from moorage.cli.machine_data import choose_data
-from moorage.cli.options import allowed_networks_option, data_option, positive_seconds, probe_interval_option
-
-if TYPE_CHECKING:
-    from moorage.app.machine.run import UpOptions
+from moorage.cli.options import allowed_networks_option, data_option, probe_interval_option
+from moorage.core.errors import InputError, StorageError
 
 
 @click.command("up")
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 @click.option(
     "--no-private-networks",
     is_flag=True,
-    help="Forget the private networks of the previous start, which otherwise stay allowed.",
+    help="Same as --forget allow-private-networks.",
 )
 @click.option(
     "--image",
@@ -47,31 +48,34 @@ if TYPE_CHECKING:
     "--publish",
     multiple=True,
     metavar="NAMESPACE/SERVICE[:PORT]=[ADDRESS:]PORT",
-    help="Serve a Service on a host port, on 127.0.0.1 unless an address is given. Default: as last time.",
+    help="Serve a Service on a host port, on 127.0.0.1 unless an address is given.",
 )
-@click.option("--no-publish", is_flag=True, help="Publish nothing, and forget the ports of the previous start.")
+@click.option("--no-publish", is_flag=True, help="Same as --forget publish.")
+@click.option(
+    "--forget",
+    type=click.Choice(NAMES),
+    multiple=True,
+    metavar="OPTION",
+    help="Return a remembered option, such as metrics-bind, to its default. Repeatable.",
+)
 @click.option("--detach", "-d", is_flag=True, help="Run in the background, and return once the machine is ready.")
 @click.option("--print-unit", is_flag=True, help="Print a systemd unit that runs this command, and exit.")
 def command(
     data: str,
-    port: int,
-    history: str,
-    log_level: str,
-    metrics_bind: str,
-    probe_interval: str,
-    federation_metadata_allow_cidrs: str,
+    forget: tuple[str, ...],
     no_private_networks: bool,
-    image: tuple[str, ...],
-    nfs_mount: tuple[str, ...],
-    publish: tuple[str, ...],
     no_publish: bool,
     detach: bool,
     print_unit: bool,
+    **values: Any,
 ) -> None:
     """Run everything on one machine, without Kubernetes.
 
     Starts an API server, the controllers, and a node that runs pods as local processes. The first line of output is
     `kubeconfig: PATH`, printed once the server is ready. Ctrl-C or `moorage down` shuts down gracefully.
+
+    The machine remembers its options in options.json in the data directory. An option that you give again replaces
+    all of its earlier values.
 
     With --detach, the log is up.log in the data directory, and a machine that is already running is left as it is.
 
@@ -79,65 +83,35 @@ def command(
     """
     from moorage.app.machine.detach import start_detached
     from moorage.app.machine.prerequisites import warn_about_machine
-    from moorage.app.machine.run import UpOptions, extra_images, nfs_mounts, run_machine
+    from moorage.app.machine.run import run_machine
     from moorage.app.machine.systemd import unit
-    from moorage.app.operator import allowed_networks
-    from moorage.core.durations import parse_duration
-    from moorage.core.errors import InputError
-    from moorage.node.network.publish import parse_publications
+    from moorage.cli.up_options import given_options, report_remembered, with_remembered
 
-    try:
-        seconds = parse_duration(history)
-    except ValueError as error:
-        raise InputError("--history", str(error)) from error
-    if seconds < 0:
-        raise InputError("--history", "is negative", "Write it like 5m")
-    if publish and no_publish:
-        raise InputError("--no-publish", "contradicts --publish", "Give only one of them")
-    if federation_metadata_allow_cidrs and no_private_networks:
-        raise InputError("--no-private-networks", "contradicts --allow-private-networks", "Give only one of them")
-
-    source = click.get_current_context().get_parameter_source("federation_metadata_allow_cidrs")
-    keep_allowed = source is click.core.ParameterSource.DEFAULT and not no_private_networks
-    allowed = allowed_networks(federation_metadata_allow_cidrs)
-    images = extra_images(image or ())
     folder = choose_data(data, follow_kubeconfig=False)
-    mounts = nfs_mounts(nfs_mount)
-    published = parse_publications(publish)
-    keep = not (publish or no_publish)
-    interval = positive_seconds("--probe-interval", probe_interval)
-    options = UpOptions(
-        folder, port, seconds, log_level, allowed, images, metrics_bind, mounts, published, keep, interval, keep_allowed
-    )
+    given = given_options(folder, values)
+
+    forgotten = {name: f"--forget={name}" for name in forget}
+    if no_publish:
+        forgotten["publish"] = "--no-publish"
+    if no_private_networks:
+        forgotten["allow-private-networks"] = "--no-private-networks"
+    for name, flag in forgotten.items():
+        if name in given:
+            raise InputError(flag, f"contradicts --{name}", "Give only one of them")
+
+    # That process reads the remembered options itself, so a unit never brings back one that was forgotten since.
+    argv = [sys.executable, "-P", "-m", "moorage.cli", "up", f"--data={folder}"]
+    argv += [*as_arguments(given), *forgotten.values()]
+    replaced = {*given, *forgotten}
 
     if print_unit:
-        click.echo(unit(_foreground_command(options), getpass.getuser()), nl=False)
+        click.echo(unit(argv, getpass.getuser()), nl=False)
+        with suppress(StorageError):  # the unit may be for another user's directory
+            report_remembered(folder, remembered_options(folder, replaced))
     elif detach:
-        if status := start_detached(folder, _foreground_command(options), lambda line: click.echo(line, err=True)):
+        if status := start_detached(folder, argv, lambda line: click.echo(line, err=True)):
             raise click.exceptions.Exit(status)
         click.echo(f"kubeconfig: {folder / 'kubeconfig'}")
     else:
         warn_about_machine(folder)
-        run_machine(options)
-
-
-def _foreground_command(options: UpOptions) -> list[str]:
-    """The command with this interpreter and these options. Paths are absolute, because it is started in `/`."""
-    context = click.get_current_context()
-    argv = [sys.executable, "-P", "-m", "moorage.cli", "up", f"--data={options.data}"]
-    resolved: dict[str, list[object]] = {
-        "data": [],
-        "detach": [],
-        "print_unit": [],
-        "image": [f"{item.names[0]}={item.folder}" for item in options.images],
-        "nfs_mount": [f"{share}={folder}" for share, folder in options.nfs_mounts.items()],
-        "publish": [str(item) for item in options.publications],
-    }
-    for option in context.command.params:
-        name = option.name or ""
-        if context.get_parameter_source(name) is not click.core.ParameterSource.COMMANDLINE:
-            continue
-        for value in resolved.get(name, [context.params[name]]):
-            argv.append(option.opts[0] if value is True else f"{option.opts[0]}={value}")
-
-    return argv
+        run_machine(folder, partial(with_remembered, folder, given, replaced))

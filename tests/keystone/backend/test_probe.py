@@ -333,3 +333,18 @@ async def test_new_outage_is_probed_again_soon_and_a_long_one_rarely() -> None:
         await probes.lookup(KEY, down, lambda now=now: now)
         probed_at += [second] * (work.call_count - calls)
     assert probed_at == [0, 1, 3, 7, 15, 31, 63, 113, 163]
+
+
+async def test_refused_connection_is_always_probed_again_within_seconds() -> None:
+    scripted = ScriptedProbe(GOOD)
+    probes = Probes(scripted)
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        target = replace(DUMMY_TARGET, urls=(f"ldap://127.0.0.1:{server.getsockname()[1]}",))
+        for seconds in (0, 600):
+            scripted.time = NOON + timedelta(seconds=seconds)
+            assert (await probes.lookup(KEY, target, scripted.now)).reason == "AddressUnreachable"
+
+        server.listen()
+        scripted.time += timedelta(seconds=5)
+        assert await probes.lookup(KEY, target, scripted.now) == GOOD

@@ -15,6 +15,7 @@ from typing import IO, Any
 
 from moorage import __version__
 from moorage.apiserver.storage.store import FORMAT as STORE_FORMAT
+from moorage.app.machine.remembered_options import RECORD
 from moorage.core.errors import InputError
 from moorage.node.pods.users import USER_SEED
 
@@ -148,7 +149,7 @@ def _problem(entry: tarfile.TarInfo, seen: dict[str, bool]) -> str:
     parts = entry.name.split("/")
     if any(part in ("", ".", "..") or "\0" in part or len(part) > _MAX_NAME for part in parts):
         return "is not a plain relative path"
-    if entry.name not in (STORE, "node", SERVICE_BLOCK, USER_SEED) and parts[0] not in ("pki", "volumes"):
+    if entry.name not in (STORE, RECORD, "node", SERVICE_BLOCK, USER_SEED) and parts[0] not in ("pki", "volumes"):
         return "does not belong in a data directory"
     if entry.name in seen:
         return "appears twice"

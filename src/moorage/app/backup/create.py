@@ -22,6 +22,7 @@ from typing import IO
 from moorage.app.backup import archive
 from moorage.app.backup.archive import SERVICE_BLOCK, STORE, VOLUME_DEPTH, Writer
 from moorage.app.machine.data_lock import DataInUse, data_flag, lock_data
+from moorage.app.machine.remembered_options import RECORD, record_for_backup
 from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.files import sync_directory
 from moorage.node.pods.orphans import live_runs
@@ -93,6 +94,8 @@ class _Copy:
         if (self.data / SERVICE_BLOCK).exists():
             self.writer.add_bytes(SERVICE_BLOCK, (self.data / SERVICE_BLOCK).read_bytes())
         self.writer.add_bytes(USER_SEED, user_seed(self.data))
+        if options := record_for_backup(self.data):
+            self.writer.add_bytes(RECORD, options)
         if (self.data / "volumes").is_dir():
             self._add_volumes()
 

@@ -1,7 +1,7 @@
-"""Remember the `--publish` and `--allow-private-networks` options of a machine between starts.
+"""Remember the options of `moorage up` between starts, in `options.json` of the data directory.
 
-A record is valid only for the host and directory that wrote it, and backups omit it. An address that was safe to
-listen on there may be public on another host, and a private network may be a different one.
+Most options are reused only on the host and in the directory that wrote them, and never after a restore. An address
+that was safe to listen on there may be public elsewhere, and a private network or a folder may be a different one.
 """
 
 from __future__ import annotations
@@ -9,65 +9,103 @@ from __future__ import annotations
 import json
 import shlex
 import socket
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from pathlib import Path
-from typing import TypeVar
+from typing import Final, NamedTuple, TypeAlias
 
-from moorage.core.addresses import Network, UnusableNetwork, parse_networks
-from moorage.core.errors import InputError, StorageError
+from moorage.core.errors import StorageError
 from moorage.core.meta import JsonObject, annotations_of, key_of
 from moorage.files import write_if_changed
-from moorage.node.network.publish import PUBLISHED, Publication, parse_publications
 
-RECORD = "published.json"
-NETWORKS_RECORD = "allowed-networks.json"
+OptionValues: TypeAlias = dict[str, list[str]]
+"""The values of each option as on the command line, by its name without the leading dashes."""
 
-_Item = TypeVar("_Item")
-
-
-def remembered_publications(data: Path) -> tuple[Publication, ...]:
-    return _read(data / RECORD, "publish", parse_publications, "--publish or --no-publish")
-
-
-def remember_publications(data: Path, publications: Sequence[Publication]) -> None:
-    _write(data / RECORD, "publish", publications)
+RECORD: Final = "options.json"
+_OLD_RECORD: Final = "published.json"
+"""Release 0.4 remembers only `--publish`, in the same format."""
+_PORTABLE: Final = ("history", "log-level", "probe-interval")
+NAMES: Final = ("publish", "allow-private-networks", "port", "metrics-bind", "image", "nfs-mount", *_PORTABLE)
 
 
-def remembered_networks(data: Path) -> tuple[Network, ...]:
-    options = "--allow-private-networks or --no-private-networks"
-    return _read(data / NETWORKS_RECORD, "allow", lambda texts: parse_networks(",".join(texts)), options)
+class Remembered(NamedTuple):
+    """`dropped` has the options that were meant for another host or directory."""
+
+    reused: OptionValues
+    dropped: OptionValues
 
 
-def remember_networks(data: Path, networks: Sequence[Network]) -> None:
-    _write(data / NETWORKS_RECORD, "allow", networks)
+def remembered_options(data: Path, replaced: Collection[str] = ()) -> Remembered:
+    """Return the options of the previous start, except the `replaced` ones, or raise StorageError."""
+    found = Remembered({}, {})
+    files = (RECORD,) if "publish" in replaced else (RECORD, _OLD_RECORD)
+
+    for file in files:
+        machine, options = _read(data / file)
+        for name, values in options.items():
+            if name not in replaced:
+                is_safe = name in _PORTABLE or machine == _identity(data)
+                (found.reused if is_safe else found.dropped)[name] = values
+
+    return found
 
 
-def _read(path: Path, key: str, parse: Callable[[list[str]], tuple[_Item, ...]], options: str) -> tuple[_Item, ...]:
-    try:
-        record = json.loads(path.read_bytes())
-        return parse(record[key]) if record["machine"] == _identity(path.parent) else ()
-    except FileNotFoundError:
-        return ()
-    except (ValueError, KeyError, TypeError, InputError, UnusableNetwork):
-        raise StorageError(str(path), "is damaged", f"Start once with {options}") from None
-
-
-def _write(path: Path, key: str, values: Sequence[object]) -> None:
-    """Replace the record. If that raises OSError, the earlier values are forgotten too."""
-    if not values:
+def remember_options(data: Path, options: OptionValues) -> None:
+    """Replace the record. If that raises OSError, the earlier options are forgotten too, since they may be wider."""
+    path = data / RECORD
+    (data / _OLD_RECORD).unlink(missing_ok=True)
+    if not options:
         path.unlink(missing_ok=True)
         return
 
-    record = {"machine": _identity(path.parent), key: [str(item) for item in values]}
     try:
-        write_if_changed(path, json.dumps(record).encode())
+        write_if_changed(path, _encode(_identity(data), options))
     except OSError:
         path.unlink(missing_ok=True)
         raise
 
 
+def record_for_backup(data: Path) -> bytes:
+    """Return the record, if there is one, without its host. Another host may have the same name and path."""
+    try:
+        _, options = _read(data / RECORD)
+    except StorageError:  # the next start reports it, and the data still needs its backup
+        return b""
+    return _encode("", options) if options else b""
+
+
+def as_arguments(options: OptionValues) -> list[str]:
+    return [f"--{name}={value}" for name, values in options.items() for value in values]
+
+
+def _read(path: Path) -> tuple[str, OptionValues]:
+    fix = "Correct it, or delete it and give the options again"
+    try:
+        options = json.loads(path.read_bytes())
+        machine = options.pop("machine")
+    except (FileNotFoundError, NotADirectoryError):
+        return "", {}
+    except OSError as error:
+        raise StorageError(str(path), f"cannot be read: {error.strerror}", "Run as the directory's owner") from None
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        raise StorageError(str(path), "is damaged", fix) from None
+
+    for name, values in options.items():
+        if name not in NAMES:
+            raise StorageError(str(path), f"{name!r} is not one of {', '.join(NAMES)}", fix)
+        if not isinstance(values, list) or not all(isinstance(value, str) for value in values):
+            raise StorageError(str(path), f"{name} is not a list of strings", fix)
+
+    return machine, {name: values for name, values in options.items() if values}
+
+
+def _encode(machine: str, options: OptionValues) -> bytes:
+    return json.dumps({"machine": machine, **dict(sorted(options.items()))}, indent=2).encode() + b"\n"
+
+
 def earlier_options(services: Iterable[JsonObject]) -> str:
     """Return the `--publish` options that the Services' annotations show. These survive a backup and an upgrade."""
+    from moorage.node.network.publish import PUBLISHED  # too slow to import for `moorage up --help`
+
     options = []
     for service in services:
         entries = annotations_of(service).get(PUBLISHED, "")

@@ -7,8 +7,8 @@ import contextlib
 import errno
 import signal
 import sys
-from collections.abc import AsyncIterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
@@ -19,11 +19,9 @@ from moorage.apiserver import Server
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
 from moorage.app.machine.remembered_options import (
+    OptionValues,
     earlier_options,
-    remember_networks,
-    remember_publications,
-    remembered_networks,
-    remembered_publications,
+    remember_options,
 )
 from moorage.app.machine.state import State, in_state
 from moorage.app.machine.systemd import notify_ready
@@ -74,30 +72,19 @@ class UpOptions:
     metrics_bind: str = ""
     nfs_mounts: Mapping[str, str] = field(default_factory=dict)
     publications: tuple[Publication, ...] = ()
-    keep_publications: bool = False
-    """Whether to use the publications of the previous start instead."""
     probe_interval: float = INTERVAL
-    keep_allowed: bool = False
-    """Whether to use the allowed networks of the previous start instead."""
+    to_remember: OptionValues = field(default_factory=dict)
+    names_earlier_ports: bool = False
+    """Whether to warn about ports that were published before, of which there is no record."""
 
 
-def run_machine(options: UpOptions) -> None:
-    """Run until SIGINT or SIGTERM."""
+def run_machine(data: Path, read_options: Callable[[], UpOptions]) -> None:
+    """Run until SIGINT or SIGTERM. The options are read under the directory's lock."""
     import uvloop
 
-    logs.configure(level=options.log_level)
-    with lock_data(options.data) as lock, in_state(lock, State.RUNNING):
-        if options.keep_publications and (kept := remembered_publications(options.data)):
-            click.echo("note: publishing the ports of the previous start; --no-publish forgets them", err=True)
-            options = replace(options, publications=kept)
-
-        if options.keep_allowed and (networks := remembered_networks(options.data)):
-            listed = ", ".join(map(str, networks))
-            click.echo(
-                f"note: allowing {listed}, as in the previous start; --no-private-networks forgets that", err=True
-            )
-            options = replace(options, allowed=networks)
-
+    with lock_data(data) as lock, in_state(lock, State.RUNNING):
+        options = read_options()
+        logs.configure(level=options.log_level)
         uvloop.run(_run(options, lock))
 
 
@@ -110,7 +97,7 @@ async def _run(options: UpOptions, lock: int) -> None:
     handlers = _Handlers()
     async with _server(options, kubeconfig, handlers) as server, Client(local_connection(server)) as client:
         await install(client)
-        if options.keep_publications and not options.publications:
+        if options.names_earlier_ports:
             await _warn_about_unpublished(client)
 
         operator_options = Options(
@@ -293,14 +280,10 @@ async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, op
 
 
 def _remember(options: UpOptions) -> None:
-    for option, remember in (
-        ("--publish", partial(remember_publications, options.data, options.publications)),
-        ("--allow-private-networks", partial(remember_networks, options.data, options.allowed)),
-    ):
-        try:
-            remember()
-        except OSError as error:
-            click.echo(f"warning: the next start needs {option} again: {error.filename}: {error.strerror}", err=True)
+    try:
+        remember_options(options.data, options.to_remember)
+    except OSError as error:
+        click.echo(f"warning: the next start needs its options again: {error.filename}: {error.strerror}", err=True)
 
 
 def _raise_first(ended: Sequence[asyncio.Task[object]]) -> None:

@@ -226,7 +226,7 @@ def serving(state: KeystoneState) -> RuleResult:
         return Plan("Deployment", tuple(_workload(state)))
     live = state.child(DEPLOYMENT, state.name)
     if rolled_out(live):
-        return Satisfied("DeploymentReady", f"{_replicas(state)} replicas run")
+        return Satisfied("DeploymentReady", _running(state))
     text = rollout_progress(live, _replicas(state), state.pod_failures.get(SERVING))
     return Waiting("WaitingForDeployment", text, after=10)
 
@@ -246,6 +246,11 @@ def _replicas(state: KeystoneState) -> int:
     return int(live["spec"]["replicas"]) if live and is_autoscaled(state) else state.keystone.spec.replicas
 
 
+def _running(state: KeystoneState) -> str:
+    count = _replicas(state)
+    return "1 replica runs" if count == 1 else f"{count} replicas run"
+
+
 def inherited_jobs(state: KeystoneState) -> RuleResult:
     stops = tuple(stop_rotation_jobs(state))
     return (_ensured(state, "TakeOver", stops) if stops else None) or NOT_APPLICABLE
@@ -253,7 +258,7 @@ def inherited_jobs(state: KeystoneState) -> RuleResult:
 
 def saml_workload(state: KeystoneState) -> RuleResult:
     """Wait for the SAML Deployment, or remove it once no pod forwards to it."""
-    detail = f"{_replicas(state)} replicas run"
+    detail = _running(state)
     if state.forwards_saml:
         if why := _saml_not_rolled_out(state):
             live = state.child(DEPLOYMENT, state.name + SAML_SUFFIX)

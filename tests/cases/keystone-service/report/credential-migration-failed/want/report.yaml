@@ -5,7 +5,7 @@ conditions:
     openstack`. It will be retried within a minute'
   NetworkPolicyReady: True NetworkPolicyNotRequired
   DatabaseReady: True DatabaseSynced
-  DeploymentReady: 'True DeploymentReady: 1 replicas run'
+  DeploymentReady: 'True DeploymentReady: 1 replica runs'
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady

@@ -4,7 +4,7 @@ conditions:
   CredentialKeysReady: 'True CredentialKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
   NetworkPolicyReady: True NetworkPolicyNotRequired
   DatabaseReady: True DatabaseSynced
-  DeploymentReady: 'True DeploymentReady: 1 replicas run'
+  DeploymentReady: 'True DeploymentReady: 1 replica runs'
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
