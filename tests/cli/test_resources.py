@@ -292,6 +292,8 @@ def test_client_rotation_in_progress_is_not_restarted(run, served):
     run("annotate", name, *HERE, "--set", f"{oidcclient.REGENERATE}=true, replacing 1")
     run("rotate", name, *HERE)
     assert annotations(run, name)[oidcclient.REGENERATE] == "true, replacing 1"
+    assert "has not finished" in run("rotate", name, *HERE, "--wait", "--timeout=0.1s", code=1).stderr
+    assert "gave up" in run("reconcile", name, *HERE, "--wait", "--timeout=1s", code=1).stderr
 
     apply(run, kind.api_version, kind.kind, "document", spec={"clientID": "https://app.example/client.json"})
     for client, refreshed in ((name, None), ("PocketIDOIDCClient/document", "true")):

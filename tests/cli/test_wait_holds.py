@@ -60,5 +60,5 @@ async def test_failed_image_build_ends_the_wait(monkeypatch):
     client = AsyncMock()
     client.list.return_value.items = [{"status": {"containerStatuses": [container]}}]
 
-    with pytest.raises(RefusedError, match="image build failed.*no mirror"):
+    with pytest.raises(RefusedError, match=r"image build failed.*no mirror"):
         await wait_loop.follow_change(client, [Named(KEYSTONES, Key("openstack", "keystone"))], 5, "5s")

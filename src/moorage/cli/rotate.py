@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.cluster import with_client
-from moorage.app.selection import Named, Selection
+from moorage.app.selection import Named, Selection, read
 from moorage.cli.selection import resource_arguments
 from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.errors import RefusedError
+from moorage.core.meta import JsonObject, text_at
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -45,7 +46,7 @@ def command(selection: Selection, keys: str | None, step: str | None, force: boo
 
     seconds = wait_seconds(timeout, wait=wait)
 
-    async def follow(client: Client, named: Named) -> None:
+    async def follow(client: Client, named: Named, before: JsonObject) -> None:
         deadline = time.monotonic() + seconds
         try:
             async with asyncio.timeout(seconds):
@@ -57,8 +58,15 @@ def command(selection: Selection, keys: str | None, step: str | None, force: boo
         await request_fresh_status(client, named)
         await follow_change(client, [named], deadline - time.monotonic(), timeout)
 
+        # The controller also clears a request that it ignores, as for a public client.
+        is_same = _last_rotation(await read(client, named)) == _last_rotation(before)
+        if named.resource.kind == "PocketIDOIDCClient" and is_same:
+            raise RefusedError(str(named), "its secret was not rotated", "The events in `moorage tree` give the cause")
+
     async def work(client: Client, where: str) -> None:
         named = await selection.one(client, where, kinds=("PocketIDOIDCClient", "Keystone", "KeystoneIdentityBackend"))
+        before = await read(client, named) if wait else {}
+
         match named.resource.kind, keys, step:
             case "PocketIDOIDCClient", None, None:
                 outcome = await rotate_client_secret(client, named)
@@ -71,6 +79,10 @@ def command(selection: Selection, keys: str | None, step: str | None, force: boo
         click.echo(f"{named.label}: {outcome}")
 
         if wait:
-            await follow(client, named)
+            await follow(client, named, before)
 
     with_client(selection.target, work)
+
+
+def _last_rotation(obj: JsonObject) -> str:
+    return text_at(obj, "status", "lastRotatedAt")
