@@ -52,7 +52,7 @@ def test_tab_completes_paths_in_bash(moorage, tmp_path):
     lines = ["lint ", "up --data ", "status --kubeconfig=", "secret create a --from-file key="]
     (tmp_path / "cloud.yaml").touch()
     (tmp_path / "rc").write_text(moorage("completion", "bash").stdout + '\nmoorage() { echo "$*"; }\n')
-    env = {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "HOME": str(tmp_path)}
+    env = os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "HOME": str(tmp_path)}
 
     keys = "".join(f"moorage {line}cl\t\n" for line in lines)
     bash = ["bash", "--rcfile", "rc", "-i"]

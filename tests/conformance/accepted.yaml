@@ -46,7 +46,7 @@
 - where: "auth/health and version/*GET /version"
   facet: "object gitVersion"
   real: "v1.36.3"
-  ours: "v1.36.3+moorage"
+  ours: "v1.36.3+moorage.*"
   because: "the version names whose server it is; the suffix is build metadata, which clients do not compare"
 - where: "kubectl/kubectl asks/*explain*"
   facet: output
