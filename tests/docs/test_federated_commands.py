@@ -95,7 +95,11 @@ async def test_page_commands_succeed(page: str, running: FederatedMachine, reade
 async def _manual_steps(command: str, running: FederatedMachine, on: Cloud) -> None:
     """Perform the manual steps that follow this command."""
     assert running.federated_keystone is not None
-    match command.split():
+    words = command.split()
+    if words[:3] == ["moorage", "apply", "--wait"]:
+        words = ["moorage", "wait", BACKEND.kind, {"sso": ACME, "saml": CORP}[words[-1]]]
+
+    match words:
         case ["moorage", "wait", _, name, *_]:
             if name == CORP:
                 await running.register(on)

@@ -151,7 +151,7 @@ def _explain_result(error: LDAPOperationResult, target: Target) -> str:
     if refusal := refusal_of(error.description, error.message or ""):
         return f"{refusal.value} ({detail})"
     if error.description == "invalidCredentials":
-        return f"refuses the name or the password of {target.password_source}: {detail}"
+        return f"refuses the name or the password of {target.password_source} ({detail})"
     return f"answers {detail}"
 
 
