@@ -78,6 +78,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/aodh-mistral.md
           - delegation/glance.md
       - Operate:
+          - delegation/operations.md
           - delegation/storage.md
           - delegation/audit-log.md
           - delegation/rotate-secrets.md
@@ -128,6 +129,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/security.md
           - delegation/api.md
           - delegation/compatibility.md
+          - reference/delegation-commands.md
           - reference/delegation-configuration.md
           - reference/delegation-endpoints.md
       - Operations:

@@ -1,5 +1,5 @@
 # Adds the agent to the controller of the chart openstack-cinder-csi 2.36. This is not tested.
-# Replace WORKLOAD_URL (twice) and REGISTRY, and follow docs/delegation/clusters.md.
+# Replace WORKLOAD_URL (twice) and REGISTRY, and follow README.md.
 spec:
   template:
     spec:

@@ -1,5 +1,5 @@
 # Values that add the agent to the chart openstack-cloud-controller-manager 2.36. This is not tested.
-# Replace WORKLOAD_URL (twice) and REGISTRY, and follow docs/delegation/clusters.md.
+# Replace WORKLOAD_URL (twice) and REGISTRY, and follow README.md.
 # Each list replaces the chart's default, so add any host paths that you need.
 # The guide creates this Secret. With cloudConfig, Helm would keep an installation's auth-url and credential.
 secret: {enabled: true, create: false, name: cloud-controller-workload}

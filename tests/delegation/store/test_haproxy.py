@@ -24,7 +24,7 @@ from moorage.delegation.store.base import Transaction
 from moorage.delegation.tokens.request import JWT_BEARER
 
 pytestmark = pytest.mark.acceptance
-GUIDE = Path(__file__).parents[3] / "docs/delegation/deployment.md"
+GUIDE = Path(__file__).parents[3] / "docs/delegation/operations.md"
 HOSTS = ("127.0.0.11", "127.0.0.12")
 QUOTA = 2 << 20
 
