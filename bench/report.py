@@ -1,4 +1,4 @@
-"""Write a run's results: the figures that size a deployment to docs/benchmarks.md, and the rest to bench/results.md."""
+"""Write a run's results: the figures that size a deployment to docs/benchmarks.md, and every goal to bench/results.md."""
 
 from __future__ import annotations
 
@@ -13,20 +13,28 @@ from bench.table import Row, markdown
 
 ROOT = Path(__file__).parents[1]
 SECTIONS = {
+    "Sizing memory": (
+        "RSS is resident memory. The baseline of `moorage up` is kube-apiserver, and that of a command is 1000 users.",
+        {
+            "memory": ["RSS"],
+            "cinder": ["peak RSS"],
+            "delegation": ["RSS with"],
+            "workloads": ["RSS"],
+            "audit": ["peak RSS"],
+            "directory": ["peak RSS"],
+        },
+    ),
+    "Sizing a delegation service": (sizing.EXAMPLE, {"delegation": [sizing.PREFIX]}),
     "Keystone": (
         "The baseline is an operator written with kopf that makes nearly the same requests, or a path without login.",
         {
             "converge": ["backends Ready"],
-            "requests": ["writes to the API server", "Keystone requests in a steady"],
             "federation": ["with Keystone"],
-            "audit": ["peak RSS"],
-            "keystone_plan": ["CPU"],
-            "directory": ["peak RSS"],
         },
     ),
     "Cinder": (
         "Half of the backends are NFS and half RBD. The baseline is Moorage with a tenth as many.",
-        {"cinder": ["Deployments written", "operator CPU", "peak RSS"]},
+        {"cinder": ["operator CPU"]},
     ),
     "Pocket-ID": (
         "The baseline is an operator written with kopf that makes nearly the same requests. Pocket-ID is simulated.",
@@ -40,19 +48,16 @@ SECTIONS = {
                 "trust tokens, one",
                 "by the facade",
                 "against Hydra",
-                "RSS with",
             ],
-            "workloads": ["workload logins", "RSS"],
+            "workloads": ["workload logins"],
             "filter": ["the filter"],
             "isolation": ["valid logins", "frozen"],
             "heat": ["Heat scale-up, against"],
-            "panel": ["API requests"],
         },
     ),
-    "Sizing a delegation service": (sizing.EXAMPLE, {"delegation": [sizing.PREFIX]}),
     "One machine": (
         "The baseline is kube-apiserver with etcd.",
-        {"store": ["over TLS, 64 writers"], "memory": ["RSS"]},
+        {"store": ["over TLS, 64 writers"]},
     ),
 }
 """Each section's introduction, and its rows as parts of their labels, by benchmark."""
@@ -60,25 +65,22 @@ SECTIONS = {
 
 def write(results: Mapping[str, Sequence[Row]]) -> list[Path]:
     """Write both pages, and return their paths."""
-    remaining = {name: list(rows) for name, rows in results.items()}
-    sections = [_section(title, text, _take(remaining, parts)) for title, (text, parts) in SECTIONS.items()]
-    pages = {ROOT / "docs/benchmarks.md": _manual_page(sections), ROOT / "bench/results.md": _other_results(remaining)}
+    sections = [_section(title, text, _select(results, parts)) for title, (text, parts) in SECTIONS.items()]
+    pages = {ROOT / "docs/benchmarks.md": _manual_page(sections), ROOT / "bench/results.md": _all_results(results)}
     for path, text in pages.items():
         path.write_text(text)
     return list(pages)
 
 
-def _take(remaining: dict[str, list[Row]], parts: Mapping[str, Sequence[str]]) -> list[Row]:
-    taken = []
+def _select(results: Mapping[str, Sequence[Row]], parts: Mapping[str, Sequence[str]]) -> list[Row]:
+    selected = []
     for name, wanted in parts.items():
-        for row in [row for row in remaining.get(name, ()) if any(part in row.label for part in wanted)]:
-            remaining[name].remove(row)
-            taken.append(row)
-    return taken
+        selected += [row for row in results.get(name, ()) if any(part in row.label for part in wanted)]
+    return selected
 
 
 def _section(title: str, introduction: str, rows: Sequence[Row]) -> str:
-    table = sizing.table(rows) if introduction == sizing.EXAMPLE else markdown(rows)
+    table = sizing.table(rows) if introduction == sizing.EXAMPLE else markdown(rows, with_goals=False)
     return f"## {title}\n\n{introduction}\n\n{table}\n\n" if rows else ""
 
 
@@ -98,11 +100,15 @@ vary severalfold between repetitions, so rely on the ratios.
 
 {facts}
 
-The run's [other figures](../bench/results.md), each benchmark's method and the profiles of missed goals are in [`bench/`](../bench/README.md).
+The run's [goals and other figures](../bench/results.md), each benchmark's method and the profiles of missed goals are in [`bench/`](../bench/README.md).
 """
 
 
-def _other_results(remaining: Mapping[str, Sequence[Row]]) -> str:
-    tables = [f"## [{name}]({name}.py)\n\n{markdown(rows)}\n" for name, rows in remaining.items() if rows]
+def _all_results(results: Mapping[str, Sequence[Row]]) -> str:
+    tables = []
+    for name, rows in results.items():
+        if measured := [row for row in rows if not row.label.startswith(sizing.PREFIX)]:
+            tables.append(f"## [{name}]({name}.py)\n\n{markdown(measured)}\n")
+
     introduction = "These figures come from the same run as the [benchmarks](../docs/benchmarks.md) in the manual.\n"
-    return "\n".join(["# Other results\n", introduction, *tables])
+    return "\n".join(["# Results and goals\n", introduction, *tables])

@@ -118,8 +118,10 @@ def _aligned(cells: Sequence[Sequence[str]]) -> str:
     return "\n".join(lines)
 
 
-def markdown(rows: Sequence[Row]) -> str:
-    return "\n".join([_line(HEADER), _line(["---"] * len(HEADER)), *(_line(_capitalized(row).cells()) for row in rows)])
+def markdown(rows: Sequence[Row], *, with_goals: bool = True) -> str:
+    columns = len(HEADER) if with_goals else HEADER.index("Goal")
+    lines = [HEADER, ("---",) * columns, *(_capitalized(row).cells() for row in rows)]
+    return "\n".join(_line(cells[:columns]) for cells in lines)
 
 
 def _capitalized(row: Row) -> Row:
