@@ -3,9 +3,19 @@ hooks: [tools/mkdocs_hooks.py]
 theme:
   name: material
   font: false  # the site loads nothing from other hosts
+  logo: icon.svg
+  favicon: icon.svg
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      toggle: {icon: material/weather-night, name: Switch to dark mode}
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      toggle: {icon: material/weather-sunny, name: Switch to light mode}
   features: [content.code.copy, navigation.footer, search.highlight]
 extra_css: [style.css]
 markdown_extensions:
+  - admonition
   - sane_lists
   - pymdownx.highlight: {pygments_lang_class: true}
   - pymdownx.superfences
@@ -105,6 +115,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/pocketidusergroup.md
           - reference/pocketidapi.md
           - reference/delegatableservice.md
+          - reference/common-fields.md
       - Settings:
           - reference/risky-edits.md
           - reference/keystone-checks.md

@@ -36,6 +36,8 @@ _SOURCES = {name: path for path, name in TOP_LEVEL.items()} | {
 _CODE_OR_LINK = re.compile(
     r"^ *```.*?^ *```$|`[^`\n]+`|\[([^\]\n]+)\]\((?![a-z]+:|#)([^)\s#]+)(#[^)\s]*)?\)", re.M | re.S
 )
+_ALERT = re.compile(r"^( *)> \[!(NOTE|TIP|IMPORTANT|WARNING|CAUTION)\]\n((?:\1>.*\n?)+)", re.M)
+_REPOSITORY_PLACEHOLDER = re.compile(r"(?:(?<=git\+)|(?<=git clone ))REPOSITORY_URL\b")
 
 
 def on_config(config: Any) -> Any:
@@ -82,6 +84,13 @@ def _page_of(path: str) -> str:
     return VALUES_PAGE if path == VALUES else TOP_LEVEL.get(path, path.removeprefix("docs/"))
 
 
+def _admonition(alert: re.Match[str]) -> str:
+    """Convert an alert in the syntax of GitHub and GitLab to that of MkDocs."""
+    indent, kind, quoted = alert.groups()
+    body = re.sub(r"(?m)^ *> ?", f"{indent}    ", quoted)
+    return f"{indent}!!! {kind.lower()}\n{body}"
+
+
 def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
     name = page.file.src_uri
     source = _SOURCES.get(name, f"docs/{name}")
@@ -96,4 +105,7 @@ def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
             return f"[{text}]({posixpath.relpath(in_site, posixpath.dirname(name) or '.')}{anchor})"
         return f"`{path}`" if path.endswith(text.strip("`")) else f"{text} (`{path}`)"
 
-    return _CODE_OR_LINK.sub(rewrite, markdown)
+    if repository := os.environ.get("REPOSITORY_URL"):
+        markdown = _REPOSITORY_PLACEHOLDER.sub(lambda _: repository, markdown)
+
+    return _CODE_OR_LINK.sub(rewrite, _ALERT.sub(_admonition, markdown))

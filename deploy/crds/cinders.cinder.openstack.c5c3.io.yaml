@@ -140,7 +140,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   credentialsMode:
@@ -175,7 +175,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: The data key that holds the CA bundle. Defaults to `ca.crt`.
                         required:
                         - name
                       clientCertSecretRef:
@@ -190,7 +190,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: 'Leave this unset: the data keys of this Secret are fixed.'
                         required:
                         - name
                   replicas:

@@ -60,7 +60,7 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   key:
                     type: string
-                    description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                    description: The data key that holds the CA bundle. Defaults to `ca.crt`.
                 required:
                 - name
               adminCredential:
@@ -79,7 +79,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: The data key that holds the password. Defaults to `password`.
                     required:
                     - name
                     example:
@@ -97,7 +97,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   userName:

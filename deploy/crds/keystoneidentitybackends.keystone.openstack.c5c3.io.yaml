@@ -136,7 +136,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   suffix:
@@ -230,7 +230,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: 'Leave this unset: the data keys of this Secret are fixed.'
                         required:
                         - name
                     required:
@@ -319,7 +319,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   clientID:
@@ -339,7 +339,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   protocolID:
@@ -511,7 +511,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: 'Leave this unset: the data keys of this Secret are fixed.'
                         required:
                         - name
                       url:
@@ -532,7 +532,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: 'Leave this unset: the data keys of this Secret are fixed.'
                         required:
                         - name
                     x-kubernetes-validations:
@@ -555,7 +555,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: 'Leave this unset: the data keys of this Secret are fixed.'
                         required:
                         - name
                   protocolID:

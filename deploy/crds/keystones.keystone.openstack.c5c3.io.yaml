@@ -135,7 +135,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   credentialsMode:
@@ -170,7 +170,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: The data key that holds the CA bundle. Defaults to `ca.crt`.
                         required:
                         - name
                       clientCertSecretRef:
@@ -185,7 +185,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                            description: 'Leave this unset: the data keys of this Secret are fixed.'
                         required:
                         - name
                   replicas:
@@ -559,7 +559,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: The data key of a CA bundle. Other references have fixed keys, and ignore this.
+                        description: 'Leave this unset: the data keys of this Secret are fixed.'
                     required:
                     - name
                   region:

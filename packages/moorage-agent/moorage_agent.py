@@ -664,7 +664,7 @@ class Parser(argparse.ArgumentParser):
         self.exit(EXIT_FAILED, f"{self.prog}: {message}\n")
 
 
-def parse_arguments(arguments: list[str]) -> argparse.Namespace:
+def build_parser() -> Parser:
     parser = Parser(
         prog="moorage-agent",
         usage="%(prog)s URL (--token-file FILE | --github) (--dir DIR [--port N] | -- COMMAND...)",
@@ -686,7 +686,11 @@ def parse_arguments(arguments: list[str]) -> argparse.Namespace:
         help="retry a login this long during an outage (default: %(default)s)",
     )
     parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
+    return parser
 
+
+def parse_arguments(arguments: list[str]) -> argparse.Namespace:
+    parser = build_parser()
     end = arguments.index("--") if "--" in arguments else len(arguments)
     options = parser.parse_args(arguments[:end])
     options.command = arguments[end + 1 :]

@@ -56,11 +56,25 @@ def _fields(node: dict[str, Any], path: str) -> Iterator[str]:
 
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.kind)
 def test_every_field_is_described(kind: Any) -> None:
-    schema, text = kind.schema(), page(f"{kind.kind.lower()}.md")
+    schema = kind.schema()
     fields = [path for part in ("spec", "status") for path in _fields(schema["properties"][part], part)]
     assert len(fields) > 20
-    descriptions = dict(re.findall(r"(?m)^####? `(.+)`\n\n.+\n\n(.*)$", text))
-    assert [path for path in fields if not descriptions.get(path)] == []
+    name = f"{kind.kind.lower()}.md"
+    described = {path for part in ("spec", "status") for path in _described(name, part, part)}
+    assert described == {path.replace("[]", "") for path in fields}
+
+
+def _described(name: str, anchor: str, path: str) -> Iterator[str]:
+    """Yield the fields that have a description in a section's table, following the links to other tables."""
+    sections = (section.partition("\n") for section in re.split(r"(?m)^##+ ", page(name)))
+    table = next(
+        text for title, _, text in sections if re.sub(r"[^\w ]", "", title.lower()) == anchor.replace("-", " ")
+    )
+
+    for field, type_ in re.findall(r"(?m)^\| `([^`]+)` \| ([^|]+) \| [^<| ]", table):
+        yield f"{path}.{field}"
+        if link := re.search(r"\]\((.*)#(.+)\)", type_):
+            yield from _described(link[1] or name, link[2], f"{path}.{field}")
 
 
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.kind)

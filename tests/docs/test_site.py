@@ -74,3 +74,12 @@ async def test_menu_leads_to_the_reference_examples_and_values(site):
             link = page.locator(".md-nav--primary a", has_text=re.compile(rf"^\s*{title}\s*$")).first
             await page.goto(await link.evaluate("link => link.href"))
             assert text in await page.locator("article").inner_text()
+
+
+async def test_commands_name_the_repository_and_warnings_are_callouts(site):
+    async with chromium() as browser, profile(browser) as page:
+        await page.goto(f"{site}guides/install/")
+        assert f"pipx install git+{REPOSITORY}" in await page.locator("article").inner_text()
+
+        await page.goto(f"{site}delegation/audit-log/")
+        assert "oldest backup" in await page.locator(".admonition.warning").inner_text()

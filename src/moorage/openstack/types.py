@@ -24,7 +24,19 @@ class SecretRef(Model):
     """A Secret in the namespace of the resource."""
 
     name: str = field(doc="Name of the Secret.", min_length=1, max_length=253, pattern=DNS_SUBDOMAIN)
-    key: str | None = field(None, doc="The data key of a CA bundle. Other references have fixed keys, and ignore this.")
+    key: str | None = field(None, doc="Leave this unset: the data keys of this Secret are fixed.")
+
+
+class CABundleRef(SecretRef):
+    """A Secret with CA certificates, in the namespace of the resource."""
+
+    key: str | None = field(None, doc="The data key that holds the CA bundle. Defaults to `ca.crt`.")
+
+
+class PasswordRef(SecretRef):
+    """A Secret with a password, in the namespace of the resource."""
+
+    key: str | None = field(None, doc="The data key that holds the password. Defaults to `password`.")
 
 
 class Image(Model):
@@ -72,7 +84,7 @@ class DatabaseTLS(Model):
         None,
         doc="`require` (the default) encrypts, `verify-ca` also checks the certificate, `verify-full` its name too.",
     )
-    ca_bundle_secret_ref: SecretRef | None = field(
+    ca_bundle_secret_ref: CABundleRef | None = field(
         None, doc="Secret with `ca.crt`, or the given key; required to verify."
     )
     client_cert_secret_ref: SecretRef | None = field(

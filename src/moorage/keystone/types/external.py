@@ -2,7 +2,7 @@
 
 from typing import Final, Literal, TypeAlias
 
-from moorage.openstack.types import SecretRef
+from moorage.openstack.types import CABundleRef, PasswordRef, SecretRef
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
@@ -36,7 +36,7 @@ class AdminCredential(Model):
         ),
     )
 
-    password_secret_ref: SecretRef | None = field(
+    password_secret_ref: PasswordRef | None = field(
         None,
         doc="Secret with the user's password under the data key password, or the given key.",
         example={"name": "cloud-admin"},
@@ -75,7 +75,7 @@ class Spec(Model):
         example="https://cloud.example.org/identity/v3",
         rules=(Rule("self == oldSelf", "authURL is immutable"),),
     )
-    ca_bundle_secret_ref: SecretRef | None = field(
+    ca_bundle_secret_ref: CABundleRef | None = field(
         None,
         doc="Secret with the CA bundle of that address under the data key ca.crt, or the given key. Only these CAs are"
         " then trusted.",

@@ -13,7 +13,7 @@ from moorage.openstack.database import CONNECTION_SECRET, database_identity, res
 from moorage.openstack.database_tls import tls_files
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.profile import ServiceInstance
-from moorage.openstack.types import Database, Deployment, SecretRef
+from moorage.openstack.types import CABundleRef, Database, Deployment, SecretRef
 from moorage.runtime.drift import APPLIED
 
 from .connection import Connection, Unusable
@@ -71,8 +71,9 @@ def database_of(instance: ServiceInstance, connection: Connection) -> Database:
     if tls is None:
         return database
 
-    record = SecretRef(name=f"{instance.name}-{served_suffix(NAME)}")
-    refs = {name: record for name in ("ca_bundle_secret_ref", "client_cert_secret_ref") if getattr(tls, name)}
+    record = f"{instance.name}-{served_suffix(NAME)}"
+    recorded = {"ca_bundle_secret_ref": CABundleRef(name=record), "client_cert_secret_ref": SecretRef(name=record)}
+    refs = {name: ref for name, ref in recorded.items() if getattr(tls, name)}
     return database.model_copy(update={"tls": tls.model_copy(update=refs)})
 
 
