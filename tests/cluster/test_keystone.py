@@ -8,6 +8,8 @@ from tests.docs.commands import KUBERNETES, commands
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
+from moorage import __version__
+
 
 def test_a_directory_user_logs_in_without_warnings_about_the_keys(cluster, keystone):
     token, _ = keystone.login("fry", "fry", "planetexpress")
@@ -41,3 +43,11 @@ def test_the_moorage_command_reads_logs_and_credentials_and_runs_keystone_manage
     populate = ("mapping_populate", "--domain-name", "planetexpress")
     cluster.run("moorage", "keystone", "manage", "-n", "openstack", "--", *populate)
     assert "manage" not in cluster.kubectl("--namespace", "openstack", "get", "jobs", "--output", "name")
+
+
+def test_the_moorage_command_checks_the_installation_and_awaits_a_reconcile(cluster, keystone):
+    assert f"operator: {__version__}" in cluster.run("moorage", "version")
+    assert "responds" in cluster.run("moorage", "doctor", "--installation")
+
+    backend = ("idbackend/planetexpress", "-n", "openstack")
+    assert "planetexpress: Ready" in cluster.run("moorage", "reconcile", *backend, "--wait", "--timeout", "2m")
