@@ -48,6 +48,7 @@ TOKENS_PATH = "/v3/auth/tokens"
 MAX_TOKEN_SIZE = 16 * 1024
 MAX_REQUEST_SIZE = 64 * 1024
 MAX_RESPONSE_SIZE = 1024 * 1024
+MAX_CA_SIZE = 16 * 1024 * 1024
 MAX_CONNECTIONS = 16
 REQUEST_TIMEOUT = 10
 PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks
@@ -209,6 +210,11 @@ def split_url(url: str, setting: str) -> urllib.parse.SplitResult:
     if parts.scheme == "http" and parts.hostname not in (LOOPBACK, "::1", "localhost"):
         raise AgentError(f"{setting}: must use https, because a token is sent to it")
     return parts
+
+
+def check_ca_size(ca_file: str | None) -> None:
+    if ca_file and os.path.isfile(ca_file) and os.path.getsize(ca_file) > MAX_CA_SIZE:
+        raise AgentError(f"OS_CACERT: {ca_file} is larger than 16 MiB. Name a file of PEM certificates")
 
 
 def tls_context(ca_file: str | None) -> ssl.SSLContext:
@@ -711,6 +717,7 @@ def main() -> int:
     ca_file = os.environ.get("OS_CACERT") or None
 
     try:
+        check_ca_size(ca_file)
         workload = Workload(options.url, options.token_file, ca_file, options.retry_for)
         if options.command:
             return run_command(workload, options.command)

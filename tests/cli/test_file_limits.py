@@ -1,16 +1,23 @@
 """Oversized and deeply nested files are refused with a message."""
 
 import socket
+import subprocess
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from osc_lib.exceptions import CommandError
+from tests.agent.harness import COMMAND
 from tests.cli.conftest import EXAMPLE
 from tests.cli.runner import run_moorage
 
 from moorage.core.errors import InputError
+from moorage.delegation.admin.trial_token import SvidFiles, trial_token
 from moorage.delegation.config import read_secret
+from moorage.delegation.store.archive import read_archive
+from moorage.delegation.store.etcd import _tls_context
 from moorage.files import LARGE_FILE, SMALL_FILE, FileTooLarge, read_limited
+from moorage.node.images.recipe import load
 from moorage_auth.osc.files import read_file
 from moorage_auth.osc.keys import public_keys
 
@@ -78,3 +85,40 @@ def test_unusable_os_cacert(tmp_path, huge, file, fault):
         env |= {"OS_USERNAME": "a", "OS_PASSWORD": "b", "OS_PROJECT_NAME": "c", "HOME": str(tmp_path)}
 
         assert fault in run_moorage(["keystone", "audit"], tmp_path, env=env).stderr
+
+
+def test_oversized_recipe(huge, tmp_path):
+    huge.rename(tmp_path / "image.toml")
+
+    with pytest.raises(InputError, match=r"image\.toml.*larger than 16 MiB"):
+        load(tmp_path)
+
+
+@pytest.mark.parametrize("names", [("huge", "small"), ("small", "huge")])
+def test_oversized_client_certificate(huge, tmp_path, names):
+    (tmp_path / "small").touch()
+    certificate, key = (str(tmp_path / name) for name in names)
+
+    with pytest.raises(InputError, match="larger than 16 MiB"):
+        _tls_context(Mock(ca_file=None, cert_file=certificate, key_file=key, endpoints=()))
+    with (
+        pytest.raises(InputError, match="larger than 16 MiB"),
+        trial_token(Mock(), {}, SvidFiles(certificate, key, "")),
+    ):
+        pass
+
+
+def test_oversized_ca_of_the_agent(huge, tmp_path):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        url = f"https://127.0.0.1:{closed.getsockname()[1]}/v4/workloads/a/b"
+        argv = [*COMMAND, url, "--token-file", tmp_path / "token", "--dir", tmp_path]
+        done = subprocess.run(argv, env={"OS_CACERT": str(huge)}, capture_output=True, text=True, check=False)
+
+    assert done.returncode == 125
+    assert "larger than 16 MiB" in done.stderr
+
+
+def test_wrong_backup_is_refused_by_its_header(huge):
+    with pytest.raises(InputError, match="is not a backup"):
+        read_archive(huge, Mock())

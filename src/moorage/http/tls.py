@@ -20,6 +20,16 @@ def client_context(*, cafile: str | Path | None = None, cadata: str | None = Non
     return apply_policy(ssl.create_default_context(cafile=cafile, cadata=cadata))
 
 
+def load_client_certificate(
+    context: ssl.SSLContext, certificate: str | Path, key: str | Path | None, password: bytes | None = None
+) -> None:
+    """Raise OSError if a file is unusable. Without a password, OpenSSL prompts for that of an encrypted key."""
+    for file in (certificate, key or certificate):
+        check_size(Path(file), MEDIUM_FILE)
+
+    context.load_cert_chain(certificate, key, password)
+
+
 @cache
 def system_context() -> ssl.SSLContext:
     """A context that is shared, because the system's CAs are slow to load. Do not modify it."""

@@ -18,7 +18,7 @@ from moorage.core.errors import InputError, RefusedError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import SERVICE_GRANT
 from moorage.delegation.models import utcnow
-from moorage.http.tls import client_context
+from moorage.http.tls import client_context, load_client_certificate
 from moorage.openstack.session_tls import use_tls_policy
 
 from .cloud import Cloud
@@ -78,7 +78,7 @@ def _temporary_grant(cloud: Cloud, fields: JsonObject) -> Iterator[JsonObject]:
 
 def _check_files(svid: SvidFiles) -> None:
     try:
-        client_context(cafile=svid.bundle).load_cert_chain(svid.certificate, svid.key)
+        load_client_certificate(client_context(cafile=svid.bundle), svid.certificate, svid.key)
     except OSError as error:
         raise InputError(
             ", ".join(svid),

@@ -15,7 +15,8 @@ import structlog
 from moorage.core.errors import InputError
 from moorage.delegation.config import StorageOptions
 from moorage.delegation.errors import Unavailable
-from moorage.http.tls import client_context
+from moorage.files import read_failure
+from moorage.http.tls import client_context, load_client_certificate
 
 from .base import Entry, Transaction, decode_key, encode_key, key_range
 
@@ -195,9 +196,11 @@ def _tls_context(options: StorageOptions) -> ssl.SSLContext:
         raise InputError("storage.ca_file", "cannot be loaded", "Provide readable CA certificates in PEM") from None
     if options.cert_file:
         try:
-            context.load_cert_chain(options.cert_file, options.key_file, password=b"")
-        except OSError:
+            load_client_certificate(context, options.cert_file, options.key_file, password=b"")
+        except OSError as error:
             raise InputError(
-                "storage.cert_file", "cannot be loaded", "Provide a PEM certificate and its unencrypted key_file"
+                "storage.cert_file",
+                f"cannot be loaded ({read_failure(error)})",
+                "Provide a PEM certificate and its unencrypted key_file",
             ) from None
     return context

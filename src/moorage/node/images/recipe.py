@@ -18,6 +18,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from moorage.core.digest import json_digest
 from moorage.core.errors import InputError
+from moorage.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_text
 
 _BUILDER_VERSION = 1
 """Part of every digest. Increment it when the same recipe would build a different tree."""
@@ -106,8 +107,8 @@ def load(folder: Path) -> LoadedRecipe:
     """Load `folder/image.toml`. Raises InputError if it is missing or invalid."""
     path = folder / "image.toml"
     try:
-        parsed = RecipeFile.model_validate(tomllib.loads(path.read_text()))
-        requirements = (folder / parsed.python.requirements).read_text() if parsed.python else ""
+        parsed = RecipeFile.model_validate(tomllib.loads(_read(path)))
+        requirements = _read(folder / parsed.python.requirements) if parsed.python else ""
         sources = _read_sources(folder, parsed.python)
     except OSError as error:
         raise InputError(str(error.filename), error.strerror or "cannot be read") from error
@@ -119,6 +120,15 @@ def load(folder: Path) -> LoadedRecipe:
         if not shape.fullmatch(getattr(parsed, name)):
             raise InputError(str(path), f"{name}: does not match {shape.pattern}")
     return LoadedRecipe(parsed, folder, _digest(parsed, requirements, sources), requirements, sources)
+
+
+def _read(path: Path) -> str:
+    try:
+        return read_limited_text(path, MEDIUM_FILE)
+    except FileTooLarge as error:
+        raise InputError(str(path), read_failure(error), "Check that it is the right file") from None
+    except UnicodeDecodeError:
+        raise InputError(str(path), "is not UTF-8 text", "Save it as UTF-8") from None
 
 
 def _read_sources(folder: Path, python: PythonPart | None) -> dict[str, str]:
@@ -133,7 +143,7 @@ def _read_sources(folder: Path, python: PythonPart | None) -> dict[str, str]:
         path = package / name
         files += sorted(path.rglob("*.py")) if path.is_dir() else [path]
 
-    return {f"{python.target}/{file.relative_to(package.parent)}": file.read_text() for file in files}
+    return {f"{python.target}/{file.relative_to(package.parent)}": _read(file) for file in files}
 
 
 def _digest(parsed: RecipeFile, requirements: str, sources: Mapping[str, str]) -> str:
