@@ -2,14 +2,17 @@
 
 import asyncio
 from datetime import UTC, datetime, timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 from tests.keystone.external.harness import BACKENDS, CLOUDS, NAMESPACE, stub_harness
 from tests.keystone.login.harness import explain_login, explained, problems
 from tests.real.ports import free_port
 
+from moorage.app.keystone.explain_login import _machine_addresses
 from moorage.core.meta import Key
 from moorage.core.timestamps import format_timestamp
+from moorage.kube.resources import SERVICES
 
 
 @pytest.fixture
@@ -98,3 +101,14 @@ async def test_held_typo_does_not_stop_the_lookup_in_keystone(env, tmp_path):
     result = await explained(env, tmp_path, "nobody")
 
     assert problems(result) == {"entry": "DirectoryNotRead", "keystone": "UnknownToKeystone"}
+
+
+@pytest.mark.parametrize(("address", "is_used"), [("127.8.0.5", True), ("10.96.0.5", False), ("None", False)])
+async def test_service_address_is_used_only_on_one_machine(address, is_used):
+    client = AsyncMock()
+    client.get.return_value = {"spec": {"clusterIP": address}}
+
+    found = await _machine_addresses(client, ["ldap://ldap.corp.svc:389", "ldap://dc1.example.org"])
+
+    assert dict(found) == ({"ldap.corp.svc": address} if is_used else {})
+    client.get.assert_awaited_once_with(SERVICES, Key("corp", "ldap"))
