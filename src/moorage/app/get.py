@@ -22,10 +22,15 @@ class Table(NamedTuple):
     rows: list[tuple[str, ...]]
 
 
-async def read_table(client: Client, resource: ResourceType, keys: Sequence[Key], *, wide: bool) -> Table:
+async def read_table(
+    client: Client, resource: ResourceType, keys: Sequence[Key], *, wide: bool, labels: str = ""
+) -> Table:
     """Read the server's own columns. A key without a name is a namespace, or all of them if that is empty too."""
     is_event = resource.kind == "Event" and resource.group in ("", "events.k8s.io")
     query = {"includeObject": "Object"} if is_event else {}
+    if labels:
+        query["labelSelector"] = labels
+
     paths = [resource.path(*key) for key in keys]
     tables = [await client.raw("GET", path, accept=_AS_TABLE, query=query, expect="rows") for path in paths]
 

@@ -30,9 +30,10 @@ if TYPE_CHECKING:
     default="table",
     help="Output format.",
 )
+@click.option("--selector", "-l", help="Only objects with these labels, such as app=web,tier!=test.")
 @click.option("--show-secrets", is_flag=True, help="Include secret values in YAML and JSON.")
 @click.option("--key", help="Print only this value of a Secret or ConfigMap, decoded.")
-def command(selection: Selection, output: str, show_secrets: bool, key: str | None) -> None:
+def command(selection: Selection, output: str, selector: str | None, show_secrets: bool, key: str | None) -> None:
     """Print one object, or all objects of a kind.
 
     KIND is any kind that the server has, a list such as `pods,svc`, or `all` for Moorage's resources, workloads and
@@ -50,6 +51,10 @@ def command(selection: Selection, output: str, show_secrets: bool, key: str | No
         raise click.UsageError("--key needs the name of a Secret or ConfigMap")
     if selection.target.everywhere and not is_list:
         raise click.UsageError("-A lists a whole kind, so give only KIND")
+    if selector and not is_list:
+        raise click.UsageError("-l selects from a whole kind, so give only KIND")
+
+    labels = selector or ""
 
     async def work(client: Client, where: str) -> None:
         if key is not None:
@@ -60,42 +65,43 @@ def command(selection: Selection, output: str, show_secrets: bool, key: str | No
         is_all = is_list and selection.kind == "all"
         kinds = selection.kind.split(",")
         if is_all:
-            found = await _kinds_in_use(client, where)
+            found = await _kinds_in_use(client, where, labels)
         elif is_list:
             found = [_whole_kind(await served_resource(client, kind), where) for kind in kinds]
         else:
             found = await selection.resolve(client, where, search=True)
 
         if output in ("table", "text", "wide"):
-            await _print_tables(client, found, wide=output == "wide", with_kind=is_all or len(kinds) > 1)
+            await _print_tables(client, found, labels, wide=output == "wide", with_kind=is_all or len(kinds) > 1)
             return
         if output == "name":
-            await _print_names(client, found)
+            await _print_names(client, found, labels)
             return
 
-        objects = [obj for named in found for obj in await _objects(client, named)]
+        objects = [obj for named in found for obj in await _objects(client, named, labels)]
         _print_objects(objects, output, as_list=selection.name is None, show_secrets=show_secrets)
 
     with_client(selection.target, work)
 
 
-async def _kinds_in_use(client: Client, namespace: str) -> list[Named]:
+async def _kinds_in_use(client: Client, namespace: str, labels: str) -> list[Named]:
     from moorage.kube.errors import NotFound
 
     found = []
     for kind in (*moorage_kinds(), "Deployment", "StatefulSet", "Job", "Pod", "Service"):
         named = _whole_kind(resource_named(kind), namespace)
         with suppress(NotFound):  # a cluster may have the CRDs of only some systems
-            if await _objects(client, named):
+            if await _objects(client, named, labels):
                 found.append(named)
 
     if not found:
-        _note_none("resources", namespace)
+        _note_none("resources", namespace, labels)
     return found
 
 
-def _note_none(plural: str, namespace: str) -> None:
-    print_note(f"no {plural}" + (f" in namespace {namespace}; -A shows all" if namespace else ""))
+def _note_none(plural: str, namespace: str, labels: str) -> None:
+    matching = f" match {labels}" if labels else ""
+    print_note(f"no {plural}{matching}" + (f" in namespace {namespace}; -A shows all" if namespace else ""))
 
 
 def _whole_kind(resource: ResourceType, namespace: str) -> Named:
@@ -104,25 +110,25 @@ def _whole_kind(resource: ResourceType, namespace: str) -> Named:
     return Named(resource, Key(namespace, ""))
 
 
-async def _objects(client: Client, named: Named) -> list[JsonObject]:
+async def _objects(client: Client, named: Named, labels: str = "") -> list[JsonObject]:
     if named.key.name:
         return [await read(client, named)]
-    return list((await client.list(named.resource, named.key.namespace)).items)
+    return list((await client.list(named.resource, named.key.namespace, labels=labels)).items)
 
 
-async def _print_names(client: Client, found: list[Named]) -> None:
+async def _print_names(client: Client, found: list[Named], labels: str) -> None:
     for named in found:
-        for obj in await _objects(client, named):
+        for obj in await _objects(client, named, labels):
             click.echo(printable(label_of(named.resource.kind, obj["metadata"]["name"])))
 
 
-async def _print_tables(client: Client, found: list[Named], *, wide: bool, with_kind: bool) -> None:
+async def _print_tables(client: Client, found: list[Named], labels: str, *, wide: bool, with_kind: bool) -> None:
     from moorage.kube.errors import NotFound
 
     for position, resource in enumerate(dict.fromkeys(named.resource for named in found)):
         keys = [named.key for named in found if named.resource == resource]
         try:
-            table = await read_table(client, resource, keys, wide=wide)
+            table = await read_table(client, resource, keys, wide=wide, labels=labels)
         except NotFound:
             for key in keys:
                 await _objects(client, Named(resource, key))  # names the missing one
@@ -134,7 +140,7 @@ async def _print_tables(client: Client, found: list[Named], *, wide: bool, with_
         if table.rows:
             print_table(*table)
         else:
-            _note_none(resource.plural, keys[0].namespace)
+            _note_none(resource.plural, keys[0].namespace, labels)
 
 
 def _print_objects(objects: list[JsonObject], output: str, *, as_list: bool, show_secrets: bool) -> None:

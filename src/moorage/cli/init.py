@@ -46,6 +46,7 @@ _MODES: Final = {
 @click.command("init")
 @click.argument(
     "kind",
+    required=False,
     help="A Moorage kind, a backend type (ldap, active-directory, freeipa, oidc, saml, nfs, rbd), or sample-directory.",
     shell_complete=completers.starters,
 )
@@ -82,7 +83,13 @@ _MODES: Final = {
 )
 @click.pass_context
 def command(
-    context: click.Context, /, kind: str, name: str | None, namespace: str | None, out: Path | None, **options: Any
+    context: click.Context,
+    /,
+    kind: str | None,
+    name: str | None,
+    namespace: str | None,
+    out: Path | None,
+    **options: Any,
 ) -> None:
     """Write commented starter manifests.
 
@@ -101,8 +108,11 @@ def command(
     Example:  moorage init keystone
     """
     from moorage.app.new_files import create_files
-    from moorage.app.starters import DIRECTORIES, destination_of, starter_file
+    from moorage.app.starters import DIRECTORIES, STARTERS, destination_of, starter_file
     from moorage.app.starters.public_access import PublicAccess
+
+    if kind is None:
+        raise click.UsageError(f"Name one of the starters {', '.join(STARTERS)}")
 
     destination = destination_of(kind, name, namespace, out)
     starter = "ldap" if destination.starter in DIRECTORIES else destination.starter

@@ -32,7 +32,7 @@ def manage_command(kind: Literal["Keystone", "Cinder"], inputs: str, example: st
         help=_HELP.format(program=program, kind=kind, inputs=inputs, example=example),
     )
     @click.argument("args", nargs=-1, required=True, help=f"Arguments of {program}, after `--`.")
-    @click.option("--name", help=f"Name of the {kind}. Default: the only one.")
+    @click.option("--name", f"--{kind.lower()}", help=f"Name of the {kind}. Default: the only one.")
     @start_timeout_option
     @namespace_option
     @kubeconfig_option

@@ -47,16 +47,34 @@ def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]
 
     beside = columns - start >= _MESSAGE_WIDTH
     indent = " " * (start if beside else 2)
-    plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"
 
     for (*cells, message), colour in zip([header, *rows], ["", *colours], strict=True):
         lead = "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
         lines = textwrap.wrap(message, max(1, columns - len(indent)), break_long_words=False, break_on_hyphens=False)
         first = f"  {lines.pop(0)}" if beside and lines else ""
         lead = lead if first else lead.rstrip()
-        click.echo((click.style(lead, fg=colour) if colour and not plain else lead) + first)
+        click.echo(_coloured(lead, colour) + first)
         for line in lines if colour else ():
             click.echo(indent + line)
+
+
+def print_wrapped(lead: str, text: str, *, indent: str, colour: str = "") -> None:
+    """Print a line. On a terminal, `lead` has the colour, and `text` wraps at words onto indented lines."""
+    if not sys.stdout.isatty():
+        click.echo(printable(lead + text).rstrip())
+        return
+
+    lead = printable(lead)
+    columns = shutil.get_terminal_size().columns
+    wrapped = textwrap.fill(
+        lead + printable(text), columns, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
+    )
+    click.echo(_coloured(wrapped[: len(lead)], colour) + wrapped[len(lead) :])
+
+
+def _coloured(text: str, colour: str) -> str:
+    plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"
+    return click.style(text, fg=colour) if colour and not plain else text
 
 
 def print_note(text: str) -> None:

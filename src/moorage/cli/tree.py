@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -12,13 +12,14 @@ from moorage.cli.options import (
     Output,
     output_option,
 )
-from moorage.cli.output import age, print_json
+from moorage.cli.output import age, print_json, print_wrapped
 from moorage.cli.selection import resource_arguments
 from moorage.core.meta import JsonObject
-from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
+
+_COLOURS: Final = {"+": "green", "-": "red", "?": "yellow"}
 
 
 @click.command("tree")
@@ -52,16 +53,33 @@ def _print(root: JsonObject) -> None:
     click.echo(f"{root['kind']} {root['namespace']}/{root['name']}")
     for item in root["conditions"]:
         mark = {"True": "+", "False": "-"}.get(item["status"], "?")
-        click.echo(f"  {mark} {item['type']}: {item['reason']}  {item.get('message', '')}".rstrip())
+        _print_result(mark, item["type"], item)
     for item in root["checks"]:
         mark = {"Working": "+", "Failing": "-"}.get(item["verdict"], "?")
-        click.echo(printable(f"  {mark} health check {item['name']}: {item['reason']}  {item['message']}".rstrip()))
+        _print_result(mark, f"health check {item['name']}", item)
     _print_children(root["children"], "", root["namespace"])
     if root["events"]:
         click.echo("events:")
         for event in root["events"]:
             times = f" (x{event['count']})" if event["count"] > 1 else ""
-            click.echo(f"  {age(event['last'])} ago  {event['type']}  {event['reason']}: {event['message']}{times}")
+            lead = f"  {age(event['last'])} ago  {event['type']}  {event['reason']}"
+            colour = "yellow" if event["type"] == "Warning" else ""
+            _print_message(lead, f": {event['message']}{times}", colour)
+
+
+def _print_result(mark: str, name: str, item: JsonObject) -> None:
+    lead = f"  {mark} {name}: {item['reason']}"
+    _print_message(lead, f"  {item.get('message', '')}", _COLOURS[mark])
+
+
+def _print_message(lead: str, message: str, colour: str) -> None:
+    """A message may quote several lines of a log."""
+    indent = "    "
+    first, *others = message.split("\n")
+
+    print_wrapped(lead, first, indent=indent, colour=colour)
+    for line in others:
+        print_wrapped(indent, line, indent=indent)
 
 
 def _print_children(children: list[JsonObject], indent: str, namespace: str) -> None:
@@ -69,5 +87,8 @@ def _print_children(children: list[JsonObject], indent: str, namespace: str) -> 
         last = position == len(children) - 1
         summary = f"  {child['summary']}" if child["summary"] else ""
         name = child["name"] if child["namespace"] == namespace else f"{child['namespace']}/{child['name']}"
-        click.echo(f"{indent}{'└── ' if last else '├── '}{child['kind']} {name}{summary}  {age(child['created'])}")
-        _print_children(child["children"], indent + ("    " if last else "│   "), child["namespace"])
+        lead = f"{indent}{'└── ' if last else '├── '}{child['kind']} {name}"
+        below = indent + ("    " if last else "│   ")
+
+        print_wrapped(lead, f"{summary}  {age(child['created'])}", indent=below)
+        _print_children(child["children"], below, child["namespace"])

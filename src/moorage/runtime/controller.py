@@ -217,7 +217,8 @@ class Controller:
             self.queue.add_after(key, self.ctx.probes.interval, Priority.BACKGROUND)
 
     def _retry(self, key: Key) -> float:
-        return self.queue.retry(key, self.queue.priority(key))
+        """Queue the key again, and return the delay, rounded for the log."""
+        return round(self.queue.retry(key, self.queue.priority(key)), 3)
 
     def _log(self, key: Key) -> Any:
         return _log.bind(controller=self.spec.name, object=str(key))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
@@ -16,11 +17,13 @@ import click
 
 from moorage.cli import completers
 from moorage.cli.options import output_option
-from moorage.cli.output import print_warning
+from moorage.cli.output import print_warning, print_wrapped_table
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 
 from .options import config_option, names_option, print_records
+
+_Columns = Mapping[str, Callable[[JsonObject], str]]
 
 _UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}
 
@@ -176,16 +179,30 @@ def _print_events(
             return str(services.get(service, service))
         return str(user_name(actor["user_id"]) if actor.get("user_id") else actor.get("workload") or "")
 
-    print_records(
-        events,
-        output,
-        {
-            "TIME": lambda event: f"{event['eventTime'][:19]}Z",
-            "EVENT": itemgetter("name"),
-            "OUTCOME": lambda event: event.get("reason", {}).get("reasonCode") or event["outcome"],
-            "INITIATOR": lambda event: label(_actors(event)[1]),
-            "USER": lambda event: user_name(details(event).get("grantor_user_id") or ""),
-            "ACTOR": lambda event: label(_actors(event)[0]),
-            "TARGET": lambda event: event["target"]["id"],
-        },
-    )
+    summary: _Columns = {
+        "TIME": lambda event: f"{event['eventTime'][:19]}Z",
+        "EVENT": itemgetter("name"),
+        "OUTCOME": lambda event: event.get("reason", {}).get("reasonCode") or event["outcome"],
+    }
+    parties: _Columns = {
+        "INITIATOR": lambda event: label(_actors(event)[1]),
+        "USER": lambda event: user_name(details(event).get("grantor_user_id") or ""),
+        "ACTOR": lambda event: label(_actors(event)[0]),
+        "TARGET": lambda event: event["target"]["id"],
+    }
+
+    if output == "json" or not sys.stdout.isatty():
+        print_records(events, output, {**summary, **parties})
+    else:
+        _print_for_terminal(events, summary, parties)
+
+
+def _print_for_terminal(events: Sequence[JsonObject], summary: _Columns, parties: _Columns) -> None:
+    """Four columns of IDs fit few terminals, so they share one that wraps."""
+    rows = []
+    for event in events:
+        pairs = [f"{name.lower()}={value}" for name, cell in parties.items() if (value := cell(event))]
+        rows.append((*(str(cell(event)) for cell in summary.values()), " ".join(pairs)))
+
+    colours = ["green" if event["outcome"] == "success" else "red" for event in events]
+    print_wrapped_table((*summary, "DETAILS"), rows, colours)

@@ -52,6 +52,22 @@ def _list_query(cloud: Cloud, filters: JsonObject, received: bool) -> JsonObject
     return given(query)
 
 
+def _parse_expiration(_context: click.Context, _option: click.Parameter, text: str | None) -> datetime | None:
+    if text is None:
+        return None
+
+    try:
+        time = datetime.fromisoformat(text)
+    except ValueError:
+        raise click.BadParameter("must be a time such as 2030-03-04T09:00. For a lifetime, use --expires-in") from None
+    return time.replace(tzinfo=time.tzinfo or UTC)
+
+
+def _refuse_workload(_context: click.Context, _option: click.Parameter, name: str | None) -> None:
+    if name is not None:
+        raise click.UsageError("To grant to a workload, use `openstack service grant create --workload`")
+
+
 @click.group()
 def grant() -> None:
     """Create, inspect and revoke grants."""
@@ -62,6 +78,10 @@ def grant() -> None:
 @click.option("--user", "is_user", is_flag=True, help="GRANTEE is the name or ID of a user.")
 @click.option("--role", "roles", multiple=True, help="Name or ID of a role. Repeatable. Default: all allowed.")
 @click.option("--expires-in", callback=seconds, help="Lifetime, such as 720h.")
+@click.option(
+    "--expiration", metavar="TIME", callback=_parse_expiration, help="Expiry, in UTC unless it has an offset."
+)
+@click.option("--workload", hidden=True, expose_value=False, callback=_refuse_workload)
 @click.option("--description", help="Purpose of the grant.")
 @output_option
 @with_cloud
@@ -71,23 +91,30 @@ def create(
     is_user: bool,
     roles: tuple[str, ...],
     expires_in: int | None,
+    expiration: datetime | None,
     description: str | None,
     output: str,
 ) -> None:
     """Grant roles on your current project.
 
-    GRANTEE is the client ID or display name of a service. To grant to a workload, use the `openstack` command.
+    GRANTEE is the client ID or display name of a service. To grant to a workload, use
+    `openstack service grant create --workload`.
 
     Example:  moorage delegation grant create heat --role member
     """
     from moorage.delegation.admin.lookup import looks_like_id
+
+    if expires_in is not None:
+        if expiration:
+            raise click.UsageError("Give either --expires-in or --expiration")
+        expiration = datetime.now(UTC) + timedelta(seconds=expires_in)
 
     body = {
         "project_id": cloud.project_id(),
         "grantee_user_id": cloud.lookup().user("GRANTEE", grantee) if is_user else None,
         "grantee_client_id": None if is_user else cloud.find_service(grantee)["client_id"],
         "roles": tuple({"id" if looks_like_id(role) else "name": role} for role in roles),
-        "expires_at": None if expires_in is None else (datetime.now(UTC) + timedelta(seconds=expires_in)).isoformat(),
+        "expires_at": expiration.isoformat() if expiration else None,
         "description": description,
     }
     created = cloud.request("POST", "service-grants", body={"service_grant": given(body)})["service_grant"]

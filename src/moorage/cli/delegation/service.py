@@ -122,7 +122,7 @@ def check(config_path: Path) -> None:
     from moorage.delegation.config import load_config
     from moorage.runtime import logs
 
-    logs.configure(level="warning")
+    logs.configure_for_command()
     config = load_config(config_path)
     if not config.delegation.cascade_app_cred:
         click.echo(

@@ -58,7 +58,7 @@ def trial_lines(trial: Trial) -> Iterator[str]:
 
 def _identity(mapped: Mapped, domain: str) -> Iterator[str]:
     user = mapped.user
-    where = _domain(user.get("domain")) or domain or "that of the identity provider"
+    where = _domain(user.get("domain")) or domain or "of the identity provider"
     yield f"user: {user.get('name') or user.get('id')} ({user['type']}), domain {where}"
     if user["type"] == "ephemeral" and (unique_id := user.get("id") or user.get("name")):
         yield f"unique ID: {unique_id} (logins with the same one share an account)"
