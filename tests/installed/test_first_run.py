@@ -85,6 +85,7 @@ def test_first_pages_follow_on(user, tmp_path):
 
     assert all("secret/keystone-admin unchanged" in output for output in applies[1:])
     assert user.run("openstack domain list -f value -c Name").split() == ["Default"]
+    assert "export KUBECONFIG=" in user.run("env -u KUBECONFIG moorage status", status=3)
 
     with slapd(tmp_path) as own:
         outputs = {}

@@ -52,7 +52,7 @@ def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
     shell("moorage backup backup.tar.gz")
 
     shell(STOP + STOP)
-    assert user_of(shell(f"moorage up --detach\n{LOGIN}")) == fry
+    assert user_of(shell(f"moorage up --detach\nmoorage status --kubeconfig {DATA}/kubeconfig\n{LOGIN}")) == fry
 
     shell(f"{STOP}moorage restore backup.tar.gz --data restored")
     up, stop = f"{UP} --data restored", "moorage down --data restored\n"

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
+from moorage.app.machine import DEFAULT_DATA
 from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, ResourceType
@@ -58,8 +60,10 @@ def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> 
 
     try:
         return asyncio.run(session())
-    except ConnectionFailed:
+    except ConnectionFailed as error:
         _require_running(target)
+        if hint := _export_hint(target):
+            raise ConnectionFailed(error.what, error.why, hint) from error
         raise
 
 
@@ -74,6 +78,16 @@ def _require_running(target: Target) -> None:
     if data is not None and process_in(data, State.RUNNING) is None:
         fix = f"Start it with `moorage up --detach {data_flag(data)}`"
         raise ConnectionFailed(str(data), "the machine is not running", fix)
+
+
+def _export_hint(target: Target) -> str:
+    """A new shell uses `~/.kube/config` again, although the user may mean their machine."""
+    was_chosen = target.kubeconfig or target.context or os.environ.get("KUBECONFIG")
+    kubeconfig = f"{DEFAULT_DATA}/kubeconfig"
+    if was_chosen or not os.path.exists(os.path.expanduser(kubeconfig)):
+        return ""
+
+    return f"This server is from ~/.kube/config. For the machine of `moorage up`, run `export KUBECONFIG={kubeconfig}`"
 
 
 def kind_named(name: str) -> Kind[Any]:

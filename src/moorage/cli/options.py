@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from moorage.app.machine import DEFAULT_DATA
 from moorage.cli import completers
 from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
@@ -50,7 +51,7 @@ class Output(enum.StrEnum):
 output_option = click.option("--output", "-o", type=click.Choice(Output), default=Output.text, help="Output format.")
 data_option = click.option(
     "--data",
-    default="~/.local/share/moorage",
+    default=DEFAULT_DATA,
     help="Directory for the database, keys, volumes and logs.",
     shell_complete=completers.paths,
 )

@@ -151,7 +151,11 @@ def _merge(paths: Sequence[Path], *, explicit: bool) -> tuple[_Merged, str]:
     files = os.pathsep.join(map(str, paths))
     present = [item for item in paths if item.exists()]
     if not present:
-        fix = "" if explicit else "Name another with --kubeconfig or KUBECONFIG, or run `moorage up --detach` first"
+        fix = (
+            ""
+            if explicit
+            else "Name another with --kubeconfig or KUBECONFIG, such as the one that `moorage up --detach` prints"
+        )
         raise InputError(files, "kubeconfig not found", fix)
     merged = _Merged()
     for item in present:

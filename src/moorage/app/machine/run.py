@@ -7,7 +7,7 @@ import contextlib
 import errno
 import signal
 import sys
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -18,6 +18,7 @@ from moorage import cinder, keystone
 from moorage.apiserver import Server
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
+from moorage.app.machine.recovery import await_working, working_resources
 from moorage.app.machine.remembered_options import (
     OptionValues,
     earlier_options,
@@ -113,7 +114,8 @@ async def _run(options: UpOptions, lock: int) -> None:
         handlers.operator = operator
         settings = NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo, publications=options.publications)
         node = Node(client, options.data, settings)
-        readiness = restarting(partial(_hold_ready, lock, stop, operator, node))
+        recovered = partial(await_working, client, await working_resources(client))
+        readiness = restarting(partial(_hold_ready, lock, stop, operator, node, recovered))
         async with background(readiness, "readiness", endless=False):
             await _until_stopped(stop, operator, node, options)
 
@@ -125,10 +127,13 @@ async def _warn_about_unpublished(client: Client) -> None:
         click.echo(printable(warning), err=True)
 
 
-async def _hold_ready(lock: int, stop: asyncio.Event, operator: Operator, node: Node) -> None:
-    """Count as ready once the controllers run and the earlier workloads serve again, until the stop begins."""
+async def _hold_ready(
+    lock: int, stop: asyncio.Event, operator: Operator, node: Node, recovered: Callable[[], Awaitable[list[str]]]
+) -> None:
+    """Count as ready once the controllers run and the earlier resources work again, until the stop begins."""
     await operator.working.wait()
-    if late := await node.await_resumed(_RESUME_TIMEOUT):
+    late = await node.await_resumed(_RESUME_TIMEOUT) or await recovered()
+    if late:
         click.echo(f"warning: not ready again yet: {', '.join(map(str, late))}. See `moorage status -A`", err=True)
     if not stop.is_set():
         with in_state(lock, State.READY):

@@ -97,7 +97,7 @@ def _not_ready(state: BackendState) -> str:
     """Mention the directory only if its probe failed."""
     silent = state.directory is not None and state.directory.status == "False" and not state.directory.responds
     hint = " (one may wait for the directory: see condition DirectoryReachable)" if silent else ""
-    return f"every replica runs it, and not all are ready{hint}{state.keystone_problem}"
+    return f"every replica has this configuration, but not all are ready{hint}{state.keystone_problem}"
 
 
 def every_replica_runs_it(state: BackendState) -> RuleResult:

@@ -6,12 +6,12 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: 'every replica runs it, and not all are ready; Keystone keystone is not Ready: DeploymentReady: 0 of 1 replicas are ready'
+  message: 'every replica has this configuration, but not all are ready; Keystone keystone is not Ready: DeploymentReady: 0 of 1 replicas are ready'
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: every replica runs it, and not all are ready; Keystone keystone is not Ready: DeploymentReady: 0 of 1 replicas
-    are ready'
+  message: 'ConfigProjected: WaitingForRollout: every replica has this configuration, but not all are ready; Keystone keystone is not Ready: DeploymentReady:
+    0 of 1 replicas are ready'
 - type: DirectoryReachable
   status: 'True'
   reason: DirectoryAnswers

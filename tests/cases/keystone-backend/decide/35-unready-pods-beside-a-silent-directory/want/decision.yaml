@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForRollout
-  message: 'every replica runs it, and not all are ready (one may wait for the directory: see condition DirectoryReachable)'
+  message: 'every replica has this configuration, but not all are ready (one may wait for the directory: see condition DirectoryReachable)'
   after: 15.0
   keep: false

@@ -6,11 +6,12 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: 'every replica runs it, and not all are ready (one may wait for the directory: see condition DirectoryReachable)'
+  message: 'every replica has this configuration, but not all are ready (one may wait for the directory: see condition DirectoryReachable)'
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: every replica runs it, and not all are ready (one may wait for the directory: see condition DirectoryReachable)'
+  message: 'ConfigProjected: WaitingForRollout: every replica has this configuration, but not all are ready (one may wait for the directory: see condition
+    DirectoryReachable)'
 - type: DirectoryReachable
   status: 'False'
   reason: AddressUnreachable

@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForRollout
-  message: every replica runs it, and not all are ready
+  message: every replica has this configuration, but not all are ready
   after: 15.0
   keep: false

@@ -6,11 +6,11 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: every replica runs it, and not all are ready
+  message: every replica has this configuration, but not all are ready
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: every replica runs it, and not all are ready'
+  message: 'ConfigProjected: WaitingForRollout: every replica has this configuration, but not all are ready'
 status:
   accepted:
     settings:
