@@ -46,7 +46,6 @@ async def test_page_commands_succeed(page: str, reader: Reader) -> None:
 
 
 def test_guide_explains_every_reason() -> None:
-    lines = [
-        line.split("|")[1].strip() for line in (ROOT / DEPLOYED[0]).read_text().splitlines() if line.startswith("| ")
-    ]
-    assert {*REASONS["Ready"]} - {"Ready"} == {word for word in lines if word in REASONS["Ready"]}
+    rows = [line for line in (ROOT / DEPLOYED[0]).read_text().splitlines() if line.startswith("| ")]
+    explained = [word.strip() for row in rows for word in row.split("|")[1].split(",")]
+    assert {*REASONS["Ready"]} - {"Ready"} == {word for word in explained if word in REASONS["Ready"]}
