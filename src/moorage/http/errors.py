@@ -86,6 +86,6 @@ def _os_reason(error: aiohttp.ClientConnectorError) -> str:
 
 def _tls_reason(error: OSError) -> str:
     code = getattr(error, "reason", None) or ""
-    if code in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+    if code in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE") or "record layer failure" in str(error):
         return "the server does not use TLS on this port"
     return code.lower().replace("_", " ") or str(error)

@@ -50,6 +50,7 @@ _NO_TLS: Final = (
     "WRONG_VERSION_NUMBER",
     "UNEXPECTED_EOF",
     "RECORD_LAYER",
+    "record layer failure",  # a Python that is older than its OpenSSL lacks the name
     "PACKET_LENGTH",
     "Connection reset",
     "closed",
