@@ -56,7 +56,8 @@ within 180 kubectl get --raw /readyz
 kubectl create clusterrolebinding kubelet-api --clusterrole system:kubelet-api-admin --user kube-apiserver-kubelet-client
 start kube-controller-manager --kubeconfig etc/controller-manager.conf --leader-elect=false --secure-port 0 --root-ca-file "$pki/ca.crt" \
   --use-service-account-credentials --service-account-private-key-file "$pki/sa.key" --flex-volume-plugin-dir /var/lib/flex
-start kube-scheduler --kubeconfig etc/scheduler.conf --leader-elect=false --secure-port 0
+# A pod can stay Pending after its claim is bound, until a retry that by default comes after five minutes.
+start kube-scheduler --kubeconfig etc/scheduler.conf --leader-elect=false --secure-port 0 --pod-max-in-unschedulable-pods-duration 20s
 
 # Without CAP_SYS_RESOURCE, no limit can be raised and no OOM score lowered.
 cat >etc/kubelet.yaml <<END
@@ -86,7 +87,7 @@ END
 start coredns -conf etc/Corefile
 
 # There is no provisioner. Like a cloud's disks, these volumes belong to root until the kubelet applies fsGroup.
-for n in $(seq 24); do
+for n in $(seq 48); do
   mkdir -p "/var/lib/volumes/$n"
   cat <<END
 ---
