@@ -7,11 +7,12 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from moorage.core.edits import Edit
+from moorage.core.urls import host_of
 from moorage.pocketid.types.instance import PocketIDInstance
 from moorage.pocketid.types.instance_deployment import Persistence
 
 from . import ldap
-from .environment import DATA, host_of, variables
+from .environment import DATA, variables
 from .pods import REFERENCE, desired_env
 
 _DATABASE: Final = "DB_CONNECTION_STRING"

@@ -7,7 +7,6 @@ import re
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 from typing import Any, Final, TypeAlias
-from urllib.parse import urlsplit
 
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
@@ -221,7 +220,3 @@ def has_implicit_proxies(spec: Spec) -> bool:
 
 def _of_secret(name: str, secret: str, key: str) -> JsonObject:
     return {"name": name, "valueFrom": {"secretKeyRef": {"name": secret, "key": key}}}
-
-
-def host_of(url: str | None) -> str:
-    return (urlsplit(url).hostname or "") if url else ""

@@ -8,11 +8,11 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
+from moorage.core.urls import host_of
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN, PORT, PocketIDInstance
 
 from . import merging, pods
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, child, name_of, retained_child, selector
-from .environment import host_of
 
 GATEWAY: Final = "gateway.networking.k8s.io/v1"
 
@@ -114,7 +114,7 @@ def route(instance: PocketIDInstance, name: str) -> JsonObject:
     if desired.parent_refs:
         spec["parentRefs"] = list(desired.parent_refs)
 
-    host = host_of(instance.spec.app_url)
+    host = host_of(instance.spec.app_url or "")
     if hostnames := list(desired.hostnames or ([host] if host else ())):
         spec["hostnames"] = hostnames
 
