@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import re
-import shutil
 from contextlib import closing
 
 import pytest
@@ -28,7 +27,7 @@ def application(environ, respond):
 """
 
 
-@pytest.mark.skipif(not shutil.which("uwsgi"), reason="needs uWSGI")
+@pytest.mark.e2e
 @pytest.mark.parametrize(
     ("profile", "checks"), [(KEYSTONE, [("GET", HEALTH_CHECK_PATH, 404)]), (CINDER, [])], ids=["keystone", "cinder"]
 )

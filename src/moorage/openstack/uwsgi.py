@@ -53,6 +53,9 @@ def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket:
     argv += ["--processes", str(server.processes), "--threads", str(server.threads)]
     if server.processes > 1 and profile.preload_module:
         argv += ["--shared-import", profile.preload_module]
+    if server.processes > 1:
+        # When one worker cannot load, the others get SIGINT. Their tracebacks would hide the cause in the log's tail.
+        argv += ["--hook-pre-app", "unix_signal:2 _exit"]
     argv += ["--hook-master-start", "unix_signal:15 gracefully_kill_them_all"]  # die-on-term would drop requests
     argv += ["--skip-atexit-teardown"]  # Python's teardown hangs until the worker is killed
     argv += ["--worker-reload-mercy", str(min(WORKER_GRACE_SECONDS, max(1, pods.grace - pods.pre_stop)))]

@@ -20,6 +20,7 @@ _CHATTER: Final = re.compile(
     | \*\*\*\s | OOPS\ ! | VACUUM: | goodbye\ to\ uWSGI | unable\ to\ load\ app\ \d | SIGINT/SIG  # uWSGI
     | (?:spawned|Respawned)\ uWSGI | worker\ \d+\ buried | [Gg]racefully\ | \.\.\.gracefully | WSGI\ app\ \d
     | .*\ -\ need-app\ requested | Traceback\ \(most\ recent | During\ handling\ of | The\ above\ exception
+    | running\ "unix_signal:
     | .*\bKeyboardInterrupt$  # how uWSGI stops the other workers after one has failed
     | \(Background\ on\ this\ error | \[SQL: | \[parameters:  # SQLAlchemy
     """,

@@ -225,6 +225,8 @@ spec:
         - '1'
         - --shared-import
         - keystone.server.wsgi
+        - --hook-pre-app
+        - unix_signal:2 _exit
         - --hook-master-start
         - unix_signal:15 gracefully_kill_them_all
         - --skip-atexit-teardown
