@@ -200,15 +200,25 @@ async def test_a_failed_purge_is_reported(harness):
     assert (await harness.condition(CINDER, "cinder", "DBPurgeReady"))[:2] == ("False", "DBPurgeJobFailed")
 
 
-async def test_a_pods_failure_is_quoted_without_passwords(harness):
+@pytest.mark.parametrize(
+    ("message", "quoted"),
+    [
+        ("login with change-me-broker was refused", "login with *** was refused"),
+        ("set spec.messaging.queueType to Quorum", "set spec.messaging.queueType to Quorum"),
+        ("rabbitmq at broker.example:5672 is down", "rabbitmq at broker.example:5672 is down"),
+    ],
+)
+async def test_a_pods_failure_is_quoted_without_passwords(harness, message, quoted):
+    binding = {"host": "broker.example", "port": "5672", "provider": "rabbitmq", "type": "rabbitmq"}
+    await harness.client.patch(SECRET, harness.key("cinder-broker"), {"stringData": binding})
     harness.held.add("cinder-scheduler")
     await harness.edit(CINDER, "cinder", logging={"debug": True})
     await harness.drive()
-    crashed = {"terminated": {"exitCode": 1, "message": "login with change-me-broker was refused"}}
+    crashed = {"terminated": {"exitCode": 1, "message": message}}
     status = {"phase": "Running", "containerStatuses": [{"name": "cinder-scheduler", "lastState": crashed}]}
     await harness.add_pod("crashing", await harness.get(DEPLOYMENT, "cinder-scheduler"), status)
     await harness.drive()
-    assert (await harness.condition(CINDER, "cinder", "SchedulerReady"))[2].endswith("login with *** was refused")
+    assert (await harness.condition(CINDER, "cinder", "SchedulerReady"))[2].endswith(quoted)
 
 
 async def test_a_rabbitmq_cluster_provides_the_address_and_its_default_user(harness):

@@ -81,9 +81,9 @@ async def test_cinder_calls_its_neighbours(deployment, api):
         assert others.to("/barbican/v1/orders")[0][:2] == ("alice", 202)
 
 
-async def test_another_queue_type_stops_at_the_scheduler_and_names_the_cause(api):
+async def test_another_queue_type_is_held_back_and_names_the_cause(api):
     await api.client.patch(CINDER, api.key("cinder"), {"spec": {"messaging": {"queueType": "Classic"}}})
-    await api.until(CINDER, "cinder", lambda obj: "queueType to Quorum" in condition(obj, "SchedulerReady")[2], 180)
+    await api.until(CINDER, "cinder", lambda obj: "queueType to Quorum" in condition(obj, "SecretsReady")[2], 180)
     assert baseline_of(await api.client.get(resources.DEPLOYMENTS, api.key("cinder"))).queue_type == "Quorum"
     await api.client.patch(CINDER, api.key("cinder"), {"spec": {"messaging": {"queueType": None}}})
     await api.until(CINDER, "cinder", holds("Ready"))

@@ -13,7 +13,7 @@ from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, Cinder, parse_cinder
 from moorage.cinder.workload import storage_check
 from moorage.cinder.workload.baseline import baseline_of
-from moorage.cinder.workload.failures import list_pods, pod_failures
+from moorage.cinder.workload.failures import confidential_values, list_pods, pod_failures
 from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import (
     BACKEND_LABEL,
@@ -315,12 +315,7 @@ async def _with_pods(ctx: ReconcileContext, state: CinderState, secrets: Secrets
         pods = await list_pods(ctx, state.cinder, {}, f"!{BACKEND_LABEL}")
     except Forbidden:
         return state
-    values = [
-        value.decode(errors="replace").strip()
-        for secret in secrets.values()
-        for key, value in secret_data(secret or {}).items()
-        if key != "username"
-    ]
+    values = [value for secret in secrets.values() for value in confidential_values(secret)]
     live_jobs = [child for (kind, _), child in state.live.items() if kind == JOB.kind]
     live_jobs += filter(None, [state.last_purge])
     found = await pod_failures(ctx, state.cinder, [pod for pod in pods if job_name(pod)], live_jobs, values)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from typing import Final
 from urllib.parse import unquote, urlsplit
 
 from moorage.cinder.types.service import Cinder
@@ -17,6 +18,9 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.workload_failures import workload_failures
 
 from .pods import AUTHTOKEN_SECRET, TRANSPORT_SECRET
+
+_PUBLIC_KEYS: Final = ("username", "host", "port", "provider", "type", "queue_type")
+"""Keys that a RabbitmqCluster's Secret or our own has beside a password. A cause needs their values."""
 
 
 async def list_pods(
@@ -51,11 +55,16 @@ async def job_failure(ctx: ReconcileContext, cinder: Cinder, job: JsonObject | N
     return (await pod_failures(ctx, cinder, own, [job])).get(job["metadata"]["name"])
 
 
+def confidential_values(secret: JsonObject | None) -> list[str]:
+    """Return the values of a Secret that a failure must not quote."""
+    data = secret_data(secret or {})
+    return [value.decode(errors="replace").strip() for key, value in data.items() if key not in _PUBLIC_KEYS]
+
+
 def _derived_values(ctx: ReconcileContext, cinder: Cinder) -> Iterable[str]:
     for suffix in (CONNECTION_SECRET, TRANSPORT_SECRET, AUTHTOKEN_SECRET):
-        secret = ctx.cache.get(SECRET, Key(cinder.metadata.namespace, f"{cinder.metadata.name}-{suffix}")) or {}
-        for value in secret_data(secret).values():
-            text = value.decode(errors="replace")
+        secret = ctx.cache.get(SECRET, Key(cinder.metadata.namespace, f"{cinder.metadata.name}-{suffix}"))
+        for text in confidential_values(secret):
             yield text
             if suffix != AUTHTOKEN_SECRET and (password := urlsplit(text.partition(",")[0]).password):
                 yield from (password, unquote(password))
