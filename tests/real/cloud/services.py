@@ -46,10 +46,15 @@ def environment():
     return environments.environment(environments.ROOT / "locks" / "cloud.txt")
 
 
-def merge(path, change):
-    """Merge INI text, or options by section, into a file."""
+def _read(path):
     parser = configparser.ConfigParser(interpolation=None, default_section="unused")
     parser.read(path)
+    return parser
+
+
+def merge(path, change):
+    """Merge INI text, or options by section, into a file."""
+    parser = _read(path)
 
     if isinstance(change, str):
         parser.read_string(change)
@@ -179,8 +184,19 @@ class Services:
                 with suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
 
+    def _compute_conf(self):
+        """Nova forbids database settings on a compute node, where they can crash its start."""
+        parser = _read(self.conf("nova"))
+        for section in ("database", "api_database"):
+            parser.remove_section(section)
+
+        path = self.folder / "nova" / "compute-node.conf"
+        with path.open("w") as file:
+            parser.write(file)
+        return path
+
     def _argv(self, name):
-        conf = str(self.conf(_service_of(name)))
+        conf = str(self._compute_conf() if name == "nova-compute" else self.conf(_service_of(name)))
         if name in WORKERS:
             return [*self.launchers.get(name, [str(self.venv / "bin" / name)]), "--config-file", conf]
 
