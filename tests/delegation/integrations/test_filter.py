@@ -8,6 +8,8 @@ import time
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from joserfc import jws
 from joserfc.jwk import ECKey, OctKey
 from joserfc.util import json_b64encode
@@ -23,7 +25,14 @@ from moorage_auth.middleware.cache import Cache
 
 pytestmark = pytest.mark.usefixtures("frozen")
 BASE = "https://delegation.example.test"
-KEYS = {name: ECKey.generate_key("P-256", {"kid": name}) for name in ("a", "b", "next")}
+KEYS = {
+    name: ECKey.import_key(
+        ec.derive_private_key(number, ec.SECP256R1()).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()),
+        {"kid": name},
+    )
+    for number, name in enumerate(("a", "b", "next"), start=2)
+}
+"""Not random, because the joserfc of older hosts drops a coordinate's leading zero, which PyJWT refuses."""
 JWKS, REVOCATIONS = "/v4/oauth2/a/jwks", "/v4/oauth2/a/jwks/revocation"
 CATALOG = "/v3/auth/tokens"
 SERVICES = [
