@@ -22,6 +22,7 @@ def volumes(tmp_path_factory):
             await found.attach(api, *BACKENDS)
 
     with deployed(tmp_path_factory.mktemp("cinder")) as running:
+        running.openstack("quota", "set", "--volumes", "100", "admin")  # the tests keep their volumes
         asyncio.run(attach(Volumes(running)))
         yield Volumes(running)
 
