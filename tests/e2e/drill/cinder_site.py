@@ -29,7 +29,9 @@ RESOURCES = {resource.kind: resource for resource in (CINDER, BACKEND, BACKUP_BA
 POOL, EXPORT, BACKUP_POOL, BACKUP_EXPORT = "pool", "export", "backup-pool", "backup-export"
 """Each names a backend and its storage, and for Ceph also the user and the key Secret."""
 _PATIENCE = 20
-"""Seconds that a user waits for a volume or a backup."""
+"""Seconds that a user waits for a volume."""
+_BACKUP_PATIENCE = {BACKUP_POOL: 60, BACKUP_EXPORT: 120}
+"""A backup to NFS hashes and compresses the whole volume, which takes over a minute on a busy host."""
 
 
 @dataclass
@@ -95,7 +97,7 @@ class CinderSite(Site):
             await reaches(call, volume, status="available")
 
         if self.kind == BACKUP_BACKEND.kind:
-            async with asyncio.timeout(3 * _PATIENCE):
+            async with asyncio.timeout(_BACKUP_PATIENCE[self.name]):
                 await _back_up(call, volume)
 
     async def _restart(self, api):
