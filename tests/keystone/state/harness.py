@@ -91,9 +91,9 @@ class Site:
 
 
 @asynccontextmanager
-async def open_site(folder):
+async def open_site(folder, **address):
     folder.mkdir(exist_ok=True)
-    async with CloudWithServices(redirect=f"{clouds.PROVIDER}/authorizationEndpoint") as cloud:
+    async with CloudWithServices(redirect=f"{clouds.PROVIDER}/authorizationEndpoint", **address) as cloud:
         cloud.directory_groups["1"] = "staff"
         for role in ("member", "reader"):
             cloud.federated.role(role)
