@@ -27,6 +27,8 @@ class _Rule(NamedTuple):
 
     pattern: str
     placeholder: str = HIDDEN
+    needs: str = ""
+    """Text that every match contains. Looking for it first spares most log lines a slow pattern."""
 
 
 class _Span(NamedTuple):
@@ -56,10 +58,10 @@ _PEM: Final = _Rule(
     r"(-----BEGIN [A-Z ]{0,40}PRIVATE KEY-----(?:[\w\s+/=\\:,]|-(?!-))*(?:-+END [A-Z ]+-+)?)", "<private key>"
 )
 _CREDENTIALS: Final = (
-    _Rule(rf"(?i){_NAME_END} += +(?!(?:true|false)\b)(.+)"),  # an INI option, whose value may have spaces
-    _Rule(rf"(?ix){_NAME_END} = (?!(?:true|false)\b) ({_QUOTED}|\S+)"),
-    _Rule(rf"""(?i)(?:{_WORDS})": ?"((?:\\.|[^"\\])+)"""),
-    _Rule(rf"""(?i)(?:{_WORDS})': ?'((?:\\.|[^'\\])+)"""),
+    _Rule(rf"(?i){_NAME_END} += +(?!(?:true|false)\b)(.+)", needs=" = "),  # an INI option, whose value may have spaces
+    _Rule(rf"(?ix){_NAME_END} = (?!(?:true|false)\b) ({_QUOTED}|\S+)", needs="="),
+    _Rule(rf"""(?i)(?:{_WORDS})": ?"((?:\\.|[^"\\])+)""", needs='":'),
+    _Rule(rf"""(?i)(?:{_WORDS})': ?'((?:\\.|[^'\\])+)""", needs="':"),
     _Rule(r"(?i)\bOIDC\w*(?:secret|passphrase|password)[ \t]+(.+)"),  # a directive of Apache
     _Rule(r"://(?!USER:PASSWORD@)[^/\s:]*:([^/\s]*)@"),  # but not the form that an error asks for
     # A password with a slash, unlike a port and a path.
@@ -196,6 +198,9 @@ def _suspects(text: str) -> Iterator[_Span]:
 
 def _spans(text: str, rules: Iterable[_Rule]) -> Iterator[_Span]:
     for rule in rules:
+        if rule.needs not in text:
+            continue
+
         for found in re.finditer(rule.pattern, text):
             yield _Span(*found.span(1), rule.placeholder.format(length=len(found[1])))
 
