@@ -95,8 +95,8 @@ Use these figures to size a deployment. For Keystone's and Cinder's own pods, se
 
 All figures come from one run of `{command}` on {datetime.now(UTC):%Y-%m-%d}. Both sides of a comparison ran in turn on the same machine,
 which also generated the load. Each ratio is the median of the pairs, and its row shows that pair's figures. The range after it holds
-the middle half of the pairs, or all of them if there are fewer than five. Other figures are medians. On a virtual machine, a rate can
-vary severalfold between repetitions, so rely on the ratios.
+the middle half of the pairs, or all of them if there are fewer than five. A ratio without a range comes from a single pair, and is
+less certain. Other figures are medians. On a virtual machine, a rate can vary severalfold between repetitions, so rely on the ratios.
 
 {facts}
 
