@@ -2,7 +2,7 @@
 
 Takes {target, path, body, connections, and seconds or count}. `@@@@@@@@` in the body is replaced by eight digits unique
 to each request. Prints JSON {done, failed, seconds, cpu, p50, p99, first_error}, with latencies in milliseconds. Response
-bodies are not decoded.
+bodies are not decoded. The time starts after the handshakes, which would take much of a short run.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Workload:
         self._parts = (head.encode() + body).split(PLACEHOLDER)
         self._first, self._sent = spec.get("first", 0), 0
         self._count = spec.get("count", 0)
-        self._deadline = 0.0 if self._count else time.perf_counter() + spec["seconds"]
+        self.deadline = 0.0
         self.latencies: list[float] = []
         self.failed = 0
         self.first_error = ""
@@ -38,7 +38,7 @@ class Workload:
 
     def request(self) -> bytes | None:
         """Return the next request, or None once enough were sent."""
-        if self._sent >= self._count if self._count else time.perf_counter() >= self._deadline:
+        if self._sent >= self._count if self._count else time.perf_counter() >= self.deadline:
             return None
         number = b"%08d" % (self._first + self._sent)
         self._sent += 1
@@ -63,9 +63,8 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
-        self._next()
 
-    def _next(self) -> None:
+    def send_next(self) -> None:
         request = self._workload.request()
         if request is None:
             self._transport.close()
@@ -79,7 +78,7 @@ class Connection(asyncio.Protocol):
         if found and _is_complete(head, rest):
             self._buffer = b""
             self._workload.record(head, self._sent_at)
-            self._next()
+            self.send_next()
 
     def connection_lost(self, _error: Exception | None) -> None:
         if not self.closed.done():
@@ -98,7 +97,6 @@ async def _run(spec: dict[str, Any]) -> dict[str, Any]:
     target = Target(**spec["target"])
     loop, context = asyncio.get_running_loop(), target.context
     workload = Workload(spec, target)
-    started = time.perf_counter()
     connections = await asyncio.gather(
         *(
             loop.create_connection(
@@ -107,6 +105,12 @@ async def _run(spec: dict[str, Any]) -> dict[str, Any]:
             for _ in range(spec["connections"])
         )
     )
+
+    started = time.perf_counter()
+    workload.deadline = started + spec.get("seconds", 0)
+    for _, protocol in connections:
+        protocol.send_next()
+
     await asyncio.gather(*(protocol.closed for _, protocol in connections))
     used = resource.getrusage(resource.RUSAGE_SELF)
     ordered = sorted(workload.latencies) or [0.0]
