@@ -88,7 +88,12 @@ def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, dir
 @pytest.mark.usefixtures("empty_cluster")
 @pytest.mark.parametrize(
     ("release", "retention_days", "cascade"),
-    [("1aa9512", 0, False), ("c38b39f", 90, True), pytest.param("681f8c6", 90, True, id="latest")],
+    [
+        ("1aa9512", 0, False),
+        ("c38b39f", 90, True),
+        ("681f8c6", 90, True),
+        pytest.param("72ea0cd", 90, True, id="latest"),
+    ],
 )
 def test_tokens_grants_and_revocations_survive_an_upgrade(
     cluster, directory, tmp_path, release, retention_days, cascade

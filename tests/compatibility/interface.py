@@ -16,7 +16,7 @@ from moorage.delegation.api.routes import API, MONITORING
 from moorage.delegation.config import section_models
 from moorage.runtime.metrics import Metrics
 
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd")
 ROOT = Path(__file__).parents[2]
 
 

@@ -24,7 +24,7 @@ from moorage.node.images.sources import debian_sources
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:bookworm"
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd")
 
 
 def build_base(builder: Builder) -> None:
