@@ -1187,6 +1187,23 @@ spec:
               upgradePhase:
                 type: string
                 description: 'Phase of an upgrade: Expanding, RollingUpdate or Contracting.'
+              adminLogin:
+                type: object
+                description: The operator's login as the administrator. It is set only with `lockout_failure_attempts`.
+                properties:
+                  revision:
+                    type: string
+                    description: Changes with each bootstrap and each `moorage reconcile`, which permit a new attempt.
+                  secretVersion:
+                    type: string
+                    description: The resourceVersion of the bootstrap Secret whose password is set in Keystone.
+                  rejected:
+                    type: boolean
+                    description: Whether Keystone rejected this revision, so that it is not sent again.
+                required:
+                - revision
+                - secretVersion
+                - rejected
               backendFault:
                 type: string
                 description: Names a backend with a lasting fault that keeps the Keystone from being Ready.

@@ -99,7 +99,7 @@ class Cloud(Harness):
                 files |= await self.files(name)
         return files
 
-    async def settle(self):
+    async def settle(self, only=None):
         """Reconcile in a newly started operator until nothing changes. The Keystone sees each change first."""
         controllers = (external.CONTROLLER if self.is_external else build_controller(), backend.CONTROLLER)
         resolver = LoopbackResolver(self.cloud.port)
@@ -113,7 +113,7 @@ class Cloud(Harness):
 
             for _ in range(20):
                 writes = ctx.client.writes
-                for controller in controllers:
+                for controller in [only] if only else controllers:
                     for obj in ctx.cache.list(controller.kind.resource):
                         await Reconciler(controller, ctx, lambda _, event: self.events.append(event))(key_of(obj))
 

@@ -42,6 +42,7 @@ class StubKeystone:
     """async with StubKeystone() as keystone: keystone.url"""
 
     password: str = "admin-password"
+    refused_logins: int = field(default=0, init=False)
     page: int = 0
     case_blind: bool = True
     lifetime: timedelta = timedelta(hours=1)
@@ -138,6 +139,7 @@ class StubKeystone:
     async def _login(self, request: web.Request) -> web.Response:
         user = (await request.json())["auth"]["identity"]["password"]["user"]
         if user["password"] != self.password:
+            self.refused_logins += 1
             return _error(401, "The request you have made requires authentication.")
         token = uuid.uuid4().hex
         self.tokens.add(token)

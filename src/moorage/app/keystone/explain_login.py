@@ -41,6 +41,7 @@ from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.clusters.proxy import ProxiedHttp
 
+_REJECTED: Final = "Keystone has rejected it, and a repeat could lock the account"
 _T = TypeVar("_T")
 _MAX_NAME: Final = 255
 _now: Final = partial(datetime.now, UTC)
@@ -172,6 +173,9 @@ async def ask_keystone(
 @asynccontextmanager
 async def _deployed_identity(client: Client, key: Key) -> AsyncIterator[Identity]:
     keystone = await find_keystone(client, key.namespace, key.name)
+    if keystone.status.admin_login and keystone.status.admin_login.rejected:
+        raise RefusedError("spec.bootstrap.adminPasswordSecretRef", _REJECTED)
+
     admin = await read_credentials(client, keystone)
     url = admin.endpoints["identity"]
     login = Login(url, admin.username, SecretText(admin.password), retry_rejected=False)
@@ -193,7 +197,7 @@ async def _external_identity(client: Client, key: Key) -> AsyncIterator[Identity
     if why := auth_url_fault(keystone.spec.auth_url):
         raise RefusedError("spec.authURL", why)
     if keystone.status.rejected_credential:
-        raise RefusedError("spec.adminCredential", "Keystone has rejected it, and a repeat could lock the account")
+        raise RefusedError("spec.adminCredential", _REJECTED)
 
     tls = None
     if reference := keystone.spec.ca_bundle_secret_ref:

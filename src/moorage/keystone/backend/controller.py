@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from moorage.core.health import Health, health_of
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.types.backend import FINALIZER, KIND, READY
@@ -105,8 +105,10 @@ def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
 
 
 def _keystone_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """Ignore status changes that affect neither API availability nor a failure. A rollout causes many of them."""
+    """Ignore status changes that affect neither the API, its login nor a failure. A rollout causes many of them."""
     if old is None or new is None or declared_change(old, new):
+        return True
+    if status_of(old).get("adminLogin") != status_of(new).get("adminLogin"):
         return True
     return usability(old) != usability(new) or _failure(old) != _failure(new)
 

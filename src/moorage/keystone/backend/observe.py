@@ -17,11 +17,14 @@ from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
 from moorage.keystone.types.backend import DOMAIN_READY, KIND, READY, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.keystone.types.service import AdminLogin
+from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity, IdentityError, Login
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown
 
 from . import metrics
+from .admin_login import password_of, shared_login
 from .adoption.succession import with_claimed_domain, with_lineage
 from .caches import caches_of
 from .decide_config import is_projected
@@ -90,7 +93,11 @@ async def observe(ctx: ReconcileContext, key: Key, *, monitors: bool = True) -> 
         state = await external.with_directory(ctx, await _query(ctx, state, inputs), directory)
     else:
         state = await external.with_web_server(ctx, await _query(ctx, state, inputs), cloud)
-    return await with_directory_roles(ctx, state)
+    state = await with_directory_roles(ctx, state)
+
+    if state.identity and state.identity.is_rejected:  # the Keystone's status keeps that across a restart
+        ctx.enqueue(keystone_type(obj), keystone_key(obj))
+    return state
 
 
 async def _with_provider(
@@ -191,6 +198,7 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
     stored = conditions.from_wire(status_of(obj).get("conditions"))
     usable, why = usability(obj)
     ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
+    admin_login = status_of(obj).get("adminLogin")
     return KeystoneFacts(
         name=name,
         terminating=is_terminating(obj),
@@ -203,6 +211,7 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
         bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
         skip_message=_skip_message(obj, backend),
         image_tag=text_at(obj, "spec", "image", "tag"),
+        admin_login=AdminLogin.model_validate(admin_login) if admin_login else None,
     )
 
 
@@ -238,10 +247,21 @@ def _with_identity(ctx: ReconcileContext, state: BackendState) -> BackendState:
     password, fault = _password(data_of(ctx, namespace, keystone.admin_secret), keystone.admin_secret)
     if fault:
         return replace(state, admin_fault=fault)
+
+    tokens = caches_of(ctx).tokens
     url = internal_endpoint(keystone.name, namespace)
     login = Login(url, keystone.admin_user, SecretText(password), keystone.bootstrapped_at)
+
+    if record := keystone.admin_login:
+        # A new password would count as a failure until bootstrap has set it.
+        secret = ctx.cache.get(SECRETS, Key(namespace, f"{keystone.name}-bootstrap"))
+        if secret is None or secret["metadata"]["resourceVersion"] != record.secret_version:
+            why = keystone.api_message or "bootstrap has not set the administrator's new password yet"
+            return replace(state, keystone=replace(keystone, api_ready=False, api_message=why))
+        login = shared_login(tokens, replace(login, password=password_of(secret)), record)
+
     counted = partial(metrics.called, state.served.key)
-    return replace(state, identity=Identity(ctx.workloads, login, caches_of(ctx).tokens, counted))
+    return replace(state, identity=Identity(ctx.workloads, login, tokens, counted))
 
 
 def _password(data: Data | None, name: str) -> tuple[str, str]:

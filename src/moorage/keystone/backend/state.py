@@ -12,6 +12,7 @@ from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.health import Check, Health
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentityBackend
+from moorage.keystone.types.service import AdminLogin
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
@@ -41,6 +42,7 @@ class KeystoneFacts:
         not_ready_message: the message of its Ready condition, if that is not True.
         skip_message: why it skips the current generation of this backend, if it does.
         domain_config: how LDAP settings reach an ExternalKeystone; empty for a Keystone.
+        admin_login: the login to share, if it has a lockout policy.
     """
 
     name: str
@@ -55,6 +57,7 @@ class KeystoneFacts:
     skip_message: str = ""
     image_tag: str = ""
     domain_config: str = ""
+    admin_login: AdminLogin | None = None
 
 
 @dataclass(frozen=True, slots=True)

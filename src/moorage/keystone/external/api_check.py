@@ -27,20 +27,24 @@ async def check_api(ctx: ReconcileContext, keystone: ExternalKeystone) -> tuple[
     """
     identity = identity_of(ctx, keystone)
     revision = _credential_revision(ctx, keystone)
+    was_rejected = keystone.status.rejected_credential == revision
     if isinstance(identity, Fault):
-        return _false(identity.reason, identity.message), ""
-    if keystone.status.rejected_credential == revision:
+        return _false(identity.reason, identity.message), revision if was_rejected else ""
+    if was_rejected:
         return _rejected(keystone), revision
+
+    api = await _check_rights(keystone, identity)
+    if api.reason == "AuthenticationFailed" and identity.is_rejected:
+        return _rejected(keystone), revision if keystone.spec.admin_credential.password_secret_ref else ""
+    return api, ""
+
+
+async def _check_rights(keystone: ExternalKeystone, identity: Identity) -> Condition:
     try:
         roles = await identity.own_roles()
-    except Unauthorized:
-        return _rejected(keystone), revision if keystone.spec.admin_credential.password_secret_ref else ""
     except IdentityError as error:
-        return _failed(keystone, error), ""
-    return await _check_rights(keystone, identity, roles), ""
+        return _failed(keystone, error)
 
-
-async def _check_rights(keystone: ExternalKeystone, identity: Identity, roles: tuple[str, ...]) -> Condition:
     if _ADMIN_ROLE not in map(str.lower, roles):
         return _false("NotAdministrator", f"spec.adminCredential lacks the role {_ADMIN_ROLE}: use one that has it")
     return await check_request(keystone, identity)

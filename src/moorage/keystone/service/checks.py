@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from typing import Final
@@ -11,9 +12,9 @@ from moorage.core import cron
 from moorage.core.conditions import find
 from moorage.core.health import PROBE_AT, Check, Result
 from moorage.core.meta import JsonObject, status_of, text_at, value_at
-from moorage.core.secret import SecretText
-from moorage.core.secret_data import secret_bytes
-from moorage.keystone.types.service import KIND
+from moorage.keystone.backend.admin_login import password_of, shared_login
+from moorage.keystone.backend.caches import caches_of
+from moorage.keystone.types.service import KIND, AdminLogin, Keystone
 from moorage.openstack.database import database_name
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import IdentityError, NotConnected, ServerFailed, Unauthorized, Unreachable
@@ -40,7 +41,34 @@ _ENDPOINT_DELAY: Final = 1.0
 _ROLLING_OUT: Final = ("NewReplicaSetCreated", "FoundNewReplicaSet", "ReplicaSetUpdated")
 
 
-async def run_checks(ctx: ReconcileContext, state: KeystoneState, tokens: Tokens) -> tuple[Check, ...]:
+async def with_checks(ctx: ReconcileContext, state: KeystoneState, tokens: Tokens) -> KeystoneState:
+    """Add the checks and, under a lockout policy, the login that the backends must share with them."""
+    keystone = state.keystone
+    login = _login(state)
+    if not _locks_accounts(keystone):
+        return replace(state, checks=await _run_checks(ctx, state, login, tokens))
+
+    record = keystone.status.admin_login
+    if login is None:
+        return replace(state, checks=await _run_checks(ctx, state, None, tokens), admin_login=record)
+
+    if record is None or record.revision != login.since:
+        version = text_at(owned(state, SECRET, "-bootstrap"), "metadata", "resourceVersion")
+        record = AdminLogin(revision=login.since, secret_version=version, rejected=False)
+
+    shared = caches_of(ctx).tokens
+    login = shared_login(shared, login, record)
+    checks = await _run_checks(ctx, state, login, shared)
+    return replace(state, checks=checks, admin_login=record.model_copy(update={"rejected": shared.is_rejected(login)}))
+
+
+def _locks_accounts(keystone: Keystone) -> bool:
+    return "lockout_failure_attempts" in normalized(declared_options(keystone)).get("security_compliance", {})
+
+
+async def _run_checks(
+    ctx: ReconcileContext, state: KeystoneState, login: Login | None, tokens: Tokens
+) -> tuple[Check, ...]:
     keystone = state.keystone
     subject = (KIND.resource, state.key)
     deployment = owned(state, DEPLOYMENT)
@@ -52,7 +80,6 @@ async def run_checks(ctx: ReconcileContext, state: KeystoneState, tokens: Tokens
         ctx.probes.forget(subject, PUBLIC_ENDPOINT)
         return (down,)
 
-    login = _login(state)
     if login is None:
         return (_without_login(state),)
 
@@ -93,14 +120,11 @@ def _login(state: KeystoneState) -> Login | None:
     if input_hash(job) != input_hash(bootstrap(keystone, "", version_of(secret))):
         return None
 
-    # Keystone counts failures without a time window, so with a lockout policy no backoff is slow enough.
-    locks_accounts = "lockout_failure_attempts" in normalized(declared_options(keystone)).get("security_compliance", {})
     return Login(
         keystone.internal_endpoint,
         keystone.spec.bootstrap.admin_user,
-        SecretText(secret_bytes(secret, "password").decode(errors="replace")),
+        password_of(secret),
         since=f"{job['metadata']['uid']} {keystone.metadata.annotations.get(PROBE_AT, '')}",
-        retry_rejected=not locks_accounts,
     )
 
 

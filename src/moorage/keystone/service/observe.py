@@ -64,7 +64,7 @@ from moorage.runtime.workload_http import WorkloadHttp
 
 from . import connections, metrics, old_pods
 from .backends import AttachedBackend
-from .checks import run_checks
+from .checks import with_checks
 from .domains import data_of
 from .endpoint_hold import with_served_endpoint
 from .federation import pods
@@ -167,7 +167,7 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
 
     _measure(state)
     tokens = cache.tokens.setdefault(key, Tokens(ctx.now))
-    return replace(state, checks=await run_checks(ctx, state, tokens))
+    return await with_checks(ctx, state, tokens)
 
 
 def _render(ctx: ReconcileContext, inputs: Inputs) -> tuple[Inputs, DesiredState]:

@@ -153,6 +153,7 @@ def _status(state: KeystoneState) -> JsonObject:
         **upgrade_progress.status(state),
         "skippedBackends": _skipped(state) or None,
         "backendFault": backend_fault(state),
+        "adminLogin": state.admin_login.model_dump(by_alias=True) if state.admin_login else None,
     }
 
 

@@ -10,7 +10,7 @@ from moorage.core.conditions import Condition
 from moorage.core.health import Check
 from moorage.core.meta import JsonObject, Key, ResourceType, controlled_by
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.types.service import Keystone
+from moorage.keystone.types.service import AdminLogin, Keystone
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
@@ -64,6 +64,7 @@ class KeystoneState:
     features: Mapping[FeatureStep, Feature] = field(default_factory=dict, repr=False)
     unavailable: Mapping[ResourceType, str] = field(default_factory=dict)
     checks: tuple[Check, ...] = ()
+    admin_login: AdminLogin | None = None
 
     @property
     def observed(self) -> Observed:

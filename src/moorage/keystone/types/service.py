@@ -225,6 +225,14 @@ class SkippedBackend(Model):
     message: str = field(doc="Why the backend is skipped.", max_length=MAX_CAUSE_LENGTH)
 
 
+class AdminLogin(Model):
+    """The administrator's login that the controllers share."""
+
+    revision: str = field(doc="Changes with each bootstrap and each `moorage reconcile`, which permit a new attempt.")
+    secret_version: str = field(doc="The resourceVersion of the bootstrap Secret whose password is set in Keystone.")
+    rejected: bool = field(doc="Whether Keystone rejected this revision, so that it is not sent again.")
+
+
 class KeystoneStatus(Model):
     """Observed state of the Keystone."""
 
@@ -237,6 +245,9 @@ class KeystoneStatus(Model):
     installed_release: str | None = field(None, doc="Image tag of the installed release. Older releases are refused.")
     target_release: str | None = field(None, doc="Release that is being rolled out.")
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate or Contracting.")
+    admin_login: AdminLogin | None = field(
+        None, doc="The operator's login as the administrator. It is set only with `lockout_failure_attempts`."
+    )
     backend_fault: str | None = field(
         None, doc="Names a backend with a lasting fault that keeps the Keystone from being Ready."
     )

@@ -68,6 +68,11 @@ class Caller:
         """Keystone's URL, ending in `/v3`."""
         return self._login.url
 
+    @property
+    def is_rejected(self) -> bool:
+        """Whether Keystone rejected the latest login, whichever caller sent it."""
+        return self._tokens.is_rejected(self._login)
+
     async def own_roles(self) -> tuple[str, ...]:
         """Return the names of the token's roles, logging in if necessary."""
         return (await self._token()).roles

@@ -81,7 +81,7 @@ class Tokens:
             if (token := self._valid(slot)) is not None:
                 return token
             if slot.refused is not None and (slot.refused[0] > self._now() or not login.retry_rejected):
-                raise slot.refused[1]
+                raise slot.refused[1].with_traceback(None)  # or each repeat would lengthen it
 
             try:
                 slot.token = await fetch()
@@ -92,6 +92,16 @@ class Tokens:
             slot.refused = None
             self._forget_others(login)
             return slot.token
+
+    def is_rejected(self, login: Login) -> bool:
+        """Whether Keystone rejected the latest attempt at this login."""
+        slot = self._slots.get(login)
+        return slot is not None and slot.refused is not None
+
+    def restore_rejection(self, login: Login) -> None:
+        """Remember a rejection that an earlier process received."""
+        error = Unauthorized("login at Keystone", "Keystone rejected this password, so it is not sent again", 401)
+        self._slots.setdefault(login, _Slot()).refused = (self._now() + self._refusal, error)
 
     def _valid(self, slot: _Slot) -> Token | None:
         return slot.token if slot.token is not None and slot.token.expires - MARGIN > self._now() else None

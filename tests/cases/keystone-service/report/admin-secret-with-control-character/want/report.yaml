@@ -18,5 +18,6 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning AdminSecretInvalid: Secret "keystone-admin", key "password": holds a control character'

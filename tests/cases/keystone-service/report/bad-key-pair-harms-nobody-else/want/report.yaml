@@ -23,6 +23,7 @@ status:
     observedGeneration: 1
     message: 'key pair Secret brought: tls.crt is not a PEM certificate; put a PEM certificate and its RSA key there'
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend corp is skipped: key pair Secret brought: tls.crt is not a PEM certificate; put a PEM certificate and
   its RSA key there'

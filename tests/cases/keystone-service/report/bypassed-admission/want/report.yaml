@@ -12,5 +12,6 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning ConfigError: spec.fernet.rotationSchedule: Invalid value: "never": must be a cron expression of five fields: minute hour day month weekday'

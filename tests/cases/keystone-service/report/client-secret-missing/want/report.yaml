@@ -21,5 +21,6 @@ status:
     observedGeneration: 1
     message: client Secret nowhere does not exist
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: client Secret nowhere does not exist'

@@ -10,5 +10,6 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning ConfigError: [token] expiration: contains a control character or is not a valid option name'

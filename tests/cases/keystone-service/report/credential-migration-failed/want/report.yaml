@@ -20,6 +20,7 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `moorage logs job/keystone-credential-migrate -n openstack`. It will
   be retried within a minute'

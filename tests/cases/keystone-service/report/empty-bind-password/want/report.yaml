@@ -23,5 +23,6 @@ status:
     observedGeneration: 1
     message: 'key password of bind Secret bind is empty: anonymous binds are not supported'
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: key password of bind Secret bind is empty: anonymous binds are not supported'

@@ -21,4 +21,5 @@ status:
     observedGeneration: 1
     message: bind Secret nowhere does not exist
   backendFault: null
+  adminLogin: null
 events: []

@@ -15,6 +15,7 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from a backup; to generate new keys,
   delete it'

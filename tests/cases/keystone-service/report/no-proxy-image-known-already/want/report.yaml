@@ -19,4 +19,5 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events: []

@@ -19,5 +19,6 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning FederationProxyImageMissing: identity backend acme is skipped: spec.federation.proxyImage of the Keystone is not set'

@@ -18,5 +18,6 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning ExtraConfigOwnedKeyOverride: extraConfig overrides [token] provider'

@@ -23,6 +23,7 @@ status:
     observedGeneration: 1
     message: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete the Secret to generate a new one
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete
   the Secret to generate a new one'

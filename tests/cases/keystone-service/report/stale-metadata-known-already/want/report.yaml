@@ -20,4 +20,5 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events: []

@@ -20,5 +20,6 @@ status:
   upgradePhase: null
   skippedBackends: null
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning FederationMetadataStale: acme runs on the last good metadata of its provider: https://idp.acme.test is not answered'

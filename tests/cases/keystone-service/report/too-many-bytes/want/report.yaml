@@ -27,6 +27,7 @@ status:
     observedGeneration: 1
     message: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends take priority
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend b4 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends
   take priority'

@@ -23,6 +23,7 @@ status:
     observedGeneration: 1
     message: 'domain "acme" is claimed by backend old too, which is being deleted: change or delete one of the two'
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend new is skipped: domain "acme" is claimed by backend old too, which is being deleted: change or delete
   one of the two'

@@ -23,6 +23,7 @@ status:
     observedGeneration: 1
     message: 'the only SAML backend slot is claimed by backend corp too, which comes first: change or delete one of the two'
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend other is skipped: the only SAML backend slot is claimed by backend corp too, which comes first: change
   or delete one of the two'

@@ -26,6 +26,7 @@ status:
     observedGeneration: 1
     message: 'domain "twin" is claimed by backend twin-a too, which comes first: change or delete one of the two'
   backendFault: null
+  adminLogin: null
 events:
 - 'Warning IdentityBackendSkipped: identity backend bare is skipped: bind Secret nowhere does not exist'
 - 'Warning IdentityBackendSkipped: identity backend twin-b is skipped: domain "twin" is claimed by backend twin-a too, which comes first: change or delete

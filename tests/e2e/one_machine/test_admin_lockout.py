@@ -1,0 +1,56 @@
+"""A password that changes through Keystone's API does not make the operator lock the account."""
+
+from asyncio import to_thread
+
+import pytest
+import requests
+from tests.e2e import example
+from tests.e2e.cloud import BACKEND, KEYSTONE, cloud, holds
+
+from moorage.core.health import health_of
+from moorage.core.meta import text_at
+from moorage.core.reconcile_request import RECONCILE_AT
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
+
+BACKENDS = (example.BACKEND, "second")
+
+
+async def reconcile_backends(api, note):
+    for name in BACKENDS:
+        await api.client.patch(BACKEND, api.key(name), {"metadata": {"annotations": {RECONCILE_AT: note}}})
+        await api.until(BACKEND, name, lambda obj: text_at(obj, "status", "lastHandledReconcileAt") == note)
+
+
+async def change_password(api, password):
+    user_id = (await api.administrator()).body["user"]["id"]
+    body = {"user": {"original_password": example.ADMIN_PASSWORD, "password": password}}
+    assert (await to_thread(requests.post, f"{await api.url()}/users/{user_id}/password", json=body)).ok
+
+
+async def test_administrator_logs_in_after_restarts_and_a_new_bootstrap(moorage_up):
+    documents = [*example.manifests(moorage_up.directory), example.backend(moorage_up.directory, "second")]
+    options = example.QUICK["extraConfig"] | {"security_compliance": {"lockout_failure_attempts": "3"}}
+    example.of_kind(documents, "Keystone")["spec"] |= example.QUICK | {"extraConfig": options}
+
+    async with cloud(moorage_up.kubeconfig) as api:
+        await api.apply(documents)
+        for name in BACKENDS:
+            await api.ready(name)
+
+        await change_password(api, "forgotten")
+        await reconcile_backends(api, "changed")
+
+    for restart in ("first", "second"):
+        moorage_up.kill()
+        moorage_up.start()
+        async with cloud(moorage_up.kubeconfig) as api:
+            await reconcile_backends(api, restart)
+            await api.until(KEYSTONE, "keystone", lambda obj: health_of(obj).reason == "AdminLoginRefused", limit=60)
+
+    # No login has succeeded since the change, so Keystone still counts every failure.
+    async with cloud(moorage_up.kubeconfig) as api:
+        await api.set_secret("keystone-admin", password="replacement")
+        await api.until(KEYSTONE, "keystone", lambda obj: health_of(obj).verdict == "Working", limit=60)
+        await api.until(BACKEND, "second", holds("Ready"), limit=60)
+        assert (await api.login("admin", "replacement", domain="Default")).status == 201
