@@ -6,7 +6,7 @@ import json
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
-from tests.cinder.harness import BACKEND, CINDER, KEY, cephx_key, deployed
+from tests.cinder.harness import BACKEND, CINDER, KEY, cephx_key, deployed, with_storage
 from tests.crashpoints import Fence
 from tests.keystone.service.harness import established
 
@@ -74,6 +74,13 @@ async def test_an_rbd_service_gets_the_size_guards_from_outside_its_image(harnes
     scripts = await harness.get(CONFIG_MAP, baseline_of(deployment).scripts)
     assert command[:3] == ["python3", "/opt/moorage/run_volume.py", "--config-file"]
     assert {"run_volume.py", "size_guards.py"} <= scripts["data"].keys()
+
+
+async def test_an_nfs_service_gets_the_size_guards_too(tmp_path):
+    async with deployed(tmp_path, with_storage) as harness:
+        deployment = await harness.get(DEPLOYMENT, "cinder-volume-nfs-a")
+
+    assert "/opt/moorage/run_volume.py" in deployment["spec"]["template"]["spec"]["containers"][0]["command"]
 
 
 async def test_an_rbd_service_starts_on_the_scripts_of_an_earlier_operator(harness):

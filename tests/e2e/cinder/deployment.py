@@ -5,6 +5,7 @@ The kernel of the test machines has no NFS client, so local directories stand in
 
 import asyncio
 import contextlib
+import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -12,11 +13,13 @@ import yaml
 from tests.e2e.cloud import Cloud, cloud, condition, holds
 from tests.e2e.example import QUICK
 from tests.e2e.one_machine.machine import Machine, machine
+from tests.real.mariadb import CLIENT
 from tests.real.volumes import VolumeClient
 
 from moorage.app.cluster import resource_of
 from moorage.cinder.types.backend import KIND as BACKEND_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
+from moorage.core.secret_data import secret_data
 from moorage.demo.servers.ceph import Ceph, ceph
 from moorage.kube import resources
 from moorage.runtime.projection import rolled_out
@@ -27,6 +30,9 @@ NFS_SERVER = "localhost"
 EXPORTS = ("a", "b", "locked", "backups")
 PASSWORD = "pa$$word %s $state_path \\$ \"'"
 """Contains everything that oslo.config, a URL or the kubelet could expand."""
+FIXED_KEY = {"key_manager": {"backend": "cinder.keymgr.conf_key_mgr.ConfKeyManager", "fixed_key": "ab" * 32}}
+"""The `extraConfig` for encrypted volumes without Barbican."""
+LUKS = ("--encryption-provider=luks", "--encryption-cipher=aes-xts-plain64", "--encryption-key-size=256")
 
 
 @dataclass
@@ -100,6 +106,14 @@ class Session(Cloud):
     async def rollouts(self, deployment):
         live = await self.client.get(resources.DEPLOYMENTS, self.key(deployment))
         return int(live["metadata"]["annotations"]["deployment.kubernetes.io/revision"])
+
+    async def sql(self):
+        """Return a function that runs statements in Cinder's database."""
+        login = secret_data(await self.client.get(resources.SECRETS, self.key("cinder-db")))
+        address = (await self.client.get(resources.SERVICES, self.key("mariadb")))["spec"]["clusterIP"]
+        argv = [CLIENT, "--no-defaults", f"--host={address}", f"--user={login['username'].decode()}", "-BN", "cinder"]
+        env = {"MYSQL_PWD": login["password"].decode()}
+        return lambda text: subprocess.check_output(argv, input=text, env=env, text=True).strip()
 
     async def events(self, reason):
         events = (await self.client.list(resources.CORE_EVENTS, self.namespace)).items

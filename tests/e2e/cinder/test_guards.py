@@ -30,8 +30,12 @@ def ceph_conf(tmp_path_factory):
 
 
 @pytest.fixture(scope="module", params=[*OLDER, "29.0.0"])
-def outcomes(request, ceph_conf, tmp_path_factory):
-    release = request.param
+def release(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def outcomes(release, ceph_conf, tmp_path_factory):
     image = asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare("moorage/cinder"))
     folder = tmp_path_factory.mktemp("cinder")
     (folder / "ceph").mkdir()
@@ -63,7 +67,19 @@ def test_unguarded_rbd_driver_still_shrinks(outcomes):
     assert outcomes("unguarded") == HARMLESS | {name: [2, False] for name in SHRINKING}
 
 
-def test_nfs_driver_needs_no_guard(outcomes):
+def test_guarded_copies_are_whole(outcomes):
+    assert [*outcomes("guarded", "whole_copies.py").values()] == [True] * 3
+
+
+def test_unguarded_copies_still_lose_data(outcomes, release):
+    assert outcomes("unguarded", "whole_copies.py") == {
+        "move_of_a_full_qcow2_file": False,
+        "move_within_one_directory": False,
+        "restore_with_zeros": release not in OLDER,
+    }
+
+
+def test_nfs_driver_refuses_an_outdated_size(outcomes):
     """Moves and backups connect the volume first."""
     assert outcomes("nfs") == {
         "connect": ["refused", 3, True],

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 from tests.e2e.cinder.deployment import CINDER, NFS_SERVER, deployed, session
-from tests.e2e.cinder.volume_data import Volumes
+from tests.e2e.cinder.volume_data import Volumes, backup_target
 from tests.e2e.cloud import condition, holds
 
 from moorage.cinder.types.backup_backend import KIND
@@ -31,12 +31,6 @@ def volumes(tmp_path_factory):
 async def api(volumes):
     async with session(volumes.deployment) as opened:
         yield opened
-
-
-def target(name, type_, block):
-    spec = {"cinderRef": {"name": "cinder"}, "type": type_, type_.lower(): block}
-    metadata = {"name": name, "namespace": "openstack"}
-    return {"apiVersion": "cinder.openstack.c5c3.io/v1alpha1", "kind": KIND.kind, "metadata": metadata, "spec": spec}
 
 
 async def test_a_move_without_consent_fails_and_harms_neither_volume_nor_service(volumes, api):
@@ -111,7 +105,7 @@ async def test_each_kind_of_volume_is_restored_from_each_kind_of_target(volumes,
     for backend in data:
         volumes.back_up(f"on-{backend}", f"ceph-{backend}")
 
-    vault = target("vault", "NFS", {"server": NFS_SERVER, "path": "/backups"})
+    vault = backup_target("vault", "NFS", {"server": NFS_SERVER, "path": "/backups"})
     await api.apply([vault])
     await api.until(BACKUP_BACKEND, "vault", holds("ConfigProjected", "False", "MultipleBackupBackends"))
     await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
@@ -122,7 +116,7 @@ async def test_each_kind_of_volume_is_restored_from_each_kind_of_target(volumes,
 
     stored = sorted(deployment.export("backups").rglob("*backup*"))
     await api.client.delete(BACKUP_BACKEND, api.key("vault"))
-    await api.apply([target("pool", "RBD", deployment.pool("backups", "backup"))])
+    await api.apply([backup_target("pool", "RBD", deployment.pool("backups", "backup"))])
     await api.until(BACKUP_BACKEND, "pool", holds("Ready"))
     assert stored
     assert sorted(deployment.export("backups").rglob("*backup*")) == stored
@@ -141,7 +135,7 @@ async def test_a_backup_target_that_stops_working_is_named_and_recovers(volumes,
     for stored in (await api.client.list(BACKUP_BACKEND, api.namespace)).items:
         await api.client.delete(BACKUP_BACKEND, api.key(stored["metadata"]["name"]))
     await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
-    await api.apply([target("pool", "RBD", volumes.deployment.pool("backups", "backup"))])
+    await api.apply([backup_target("pool", "RBD", volumes.deployment.pool("backups", "backup"))])
     await api.until(BACKUP_BACKEND, "pool", holds("Ready"))
     key = ceph.rotate_key("backup")
     await api.until(CINDER, "cinder", holds("BackupReady", "False", "CephAuthenticationFailed"), limit=90)

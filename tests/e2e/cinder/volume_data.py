@@ -1,12 +1,22 @@
 """Write and read the bytes of volumes where their backends store them, as a hypervisor would."""
 
 import hashlib
+import json
 import random
+import struct
 from dataclasses import dataclass
 
 from tests.e2e.cinder.deployment import NFS_SERVER, CinderDeployment
 
+from moorage.cinder.types.backup_backend import KIND
+
 MIB = 2**20
+
+
+def backup_target(name, type_, block):
+    spec = {"cinderRef": {"name": "cinder"}, "type": type_, type_.lower(): block}
+    metadata = {"name": name, "namespace": "openstack"}
+    return {"apiVersion": "cinder.openstack.c5c3.io/v1alpha1", "kind": KIND.kind, "metadata": metadata, "spec": spec}
 
 
 @dataclass
@@ -50,6 +60,23 @@ class Volumes:
         if not on_nfs:
             self.deployment.ceph.run("rbd", "rm", f"{backend}/{stored}")
             self.deployment.ceph.run("rbd", "import", file, f"{backend}/{stored}")
+
+    def write_end(self, name, seed):
+        """Overwrite the last block in place, where a guest keeps its second partition table."""
+        backend, stored = self._location(name)
+        block = random.Random(seed).randbytes(4096)
+
+        if backend.startswith("nfs-"):
+            with (self.deployment.export(backend.removeprefix("nfs-")) / stored).open("r+b") as volume:
+                volume.seek(-len(block), 2)
+                volume.write(block)
+            return
+
+        ceph = self.deployment.ceph
+        size = json.loads(ceph.run("rbd", "info", "--format=json", f"{backend}/{stored}"))["size"]
+        diff = self._scratch()
+        diff.write_bytes(b"rbd diff v1\nw" + struct.pack("<QQ", size - len(block), len(block)) + block + b"e")
+        ceph.run("rbd", "import-diff", diff, f"{backend}/{stored}")
 
     def digest(self, name):
         """The size and checksum of the whole volume."""

@@ -56,7 +56,8 @@ def volume_deployment(
 
     container = pods.rpc_container(instance, baseline, settings, "cinder-volume", files)
     container["env"].append(ceph.CONNECT_TIMEOUT)
-    if baseline.size_guards and backend.spec.type == "RBD":
+    has_guards = baseline.size_guards if backend.spec.type == "RBD" else baseline.nfs_guards
+    if has_guards:
         container["command"][:1] = pods.script("run_volume.py")
     if cinder.spec.volume.migrates_to_rbd and backend.spec.type == "RBD":
         # The source of a move opens the path that the destination reports, so each backend needs its own.

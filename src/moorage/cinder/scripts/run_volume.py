@@ -1,4 +1,4 @@
-"""Run cinder-volume so that it never shrinks an RBD image, and frees those of deleted volumes."""
+"""Run cinder-volume so that it copies whole volumes, frees the images of deleted ones, and reports to the audit."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ if __name__ == "__main__":
     volume.CONF(sys.argv[1:], project="cinder")
     import_module("size_guards").guard_volume_driver()
     import_module("clone_guards").guard_volume_driver()
+    import_module("report_facts").report_facts()
 
     sys.argv[0] = "cinder-volume"  # the name in its log
     volume.main()

@@ -39,6 +39,7 @@ _SCRIPTS: Final = (
     "move_volumes.py",
     "register.py",
     "remove_service.py",
+    "report_facts.py",
     "run_api.py",
     "run_backup.py",
     "run_volume.py",

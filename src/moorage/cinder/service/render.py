@@ -78,6 +78,7 @@ def render_shared(
         config=config.name,
         scripts=scripts.name,
         size_guards=True,
+        nfs_guards=True,
         digests=credentials.digests,
         brokers=credentials.brokers,
         broker_ca=f"{name}-{served_suffix(BROKER)}" if credentials.broker_ca else None,

@@ -32,6 +32,7 @@ class Baseline(Model):
         broker_ca_key: its data key, if not `ca.crt`. Only earlier operators set it.
         queue_type: absent from the baselines of operators that knew only classic queues.
         size_guards: whether `scripts` has run_volume.py. Services keep an older baseline during an operator upgrade.
+        nfs_guards: whether its run_volume.py also guards the NFS driver.
     """
 
     image: Image
@@ -44,6 +45,7 @@ class Baseline(Model):
     broker_ca_key: str | None = None
     queue_type: QueueType | None = None
     size_guards: bool | None = None
+    nfs_guards: bool | None = None
     database_tls: DatabaseTLS | None = None
 
     @property
