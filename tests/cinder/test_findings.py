@@ -8,7 +8,7 @@ from prometheus_client import REGISTRY
 from tests.cinder.harness import BACKEND, CINDER, deployed, with_storage
 
 from moorage.app.status import explanation, state_of
-from moorage.cinder.audit import snapshot
+from moorage.cinder.audit.volume import SETTLED_MIGRATIONS, SETTLED_STATES
 from moorage.cinder.scripts import monitor_inventory
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
@@ -79,8 +79,8 @@ async def findings(harness, kind=CINDER, name="cinder"):
 
 
 def test_script_selects_the_volumes_that_the_rules_judge():
-    assert monitor_inventory.SETTLED_STATES == snapshot.SETTLED_STATES
-    assert monitor_inventory.SETTLED_MIGRATIONS == snapshot.SETTLED_MIGRATIONS
+    assert monitor_inventory.SETTLED_STATES == SETTLED_STATES
+    assert monitor_inventory.SETTLED_MIGRATIONS == SETTLED_MIGRATIONS
 
 
 async def test_unread_database_is_not_reported_as_clean(harness, database):
@@ -142,6 +142,17 @@ async def test_broken_volumes_are_counted_and_cause_no_outage(harness, database)
     database.unsettled = []
     await harness.drive()
     assert REGISTRY.get_sample_value("moorage_cinder_findings", labels) is None
+
+
+async def test_status_gives_no_command_that_needs_the_storage(harness, database):
+    leftover = volume("leftover", "available", 11) | {"migration_status": "deleting"}
+    database.unsettled = [leftover, volume("moving", "retyping", 11), volume("restored", "error_restoring", 1)]
+
+    await harness.drive()
+
+    found = (await harness.get(BACKEND, "rbd-a"))["status"]["findings"]
+    assert [item["id"] for item in found] == ["volume-move-stuck", "volume-move-leftover", "volume-error"]
+    assert not any("`openstack" in item["fix"] or "rbd " in item["fix"] for item in found)
 
 
 async def test_stranded_hosts_are_named_even_without_backends(harness, database):

@@ -8,7 +8,7 @@ from typing import Final
 
 from prometheus_client import Counter, Gauge, Histogram
 
-from moorage.cinder.audit.findings import KINDS, Finding
+from moorage.cinder.audit.findings import SEVERITY, Finding
 from moorage.core.meta import Key
 
 _CINDER: Final = ("cinder", "namespace")
@@ -56,10 +56,10 @@ _reported: dict[tuple[str, Key], set[str]] = {}
 def set_findings(kind: str, key: Key, findings: Sequence[Finding] | None) -> None:
     ids = [finding.id for finding in findings or ()]
     for id in _reported.pop((kind, key), set()).difference(ids):
-        FINDINGS.remove(kind, key.namespace, key.name, id, KINDS[id].severity)
+        FINDINGS.remove(kind, key.namespace, key.name, id, SEVERITY[id])
 
     for id in set(ids):
-        FINDINGS.labels(kind, key.namespace, key.name, id, KINDS[id].severity).set(ids.count(id))
+        FINDINGS.labels(kind, key.namespace, key.name, id, SEVERITY[id]).set(ids.count(id))
         _reported.setdefault((kind, key), set()).add(id)
 
 

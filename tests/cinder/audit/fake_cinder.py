@@ -1,5 +1,6 @@
 """An in-memory Cinder behind the fake Keystone, for what a real one makes slow or hard to arrange."""
 
+import json
 import uuid
 from datetime import UTC, datetime, timedelta
 
@@ -25,6 +26,9 @@ class FakeCinder(FakeKeystone):
         self.changed = {}
         self.deleted_markers = set()
         self.is_admin = True
+        self.capabilities = {"a": {}}
+        """Further capabilities, by backend."""
+        self.images = {}
         self.catalog_type = "volumev3"
         self.services = [
             {"binary": binary, "host": host, "state": "up", "status": "enabled", "zone": "nova"}
@@ -44,14 +48,27 @@ class FakeCinder(FakeKeystone):
         if path.startswith("/volumes/"):
             return 200, {"volume": self._volume(uuid.UUID(path.rpartition("/")[2]).int)}
 
-        capabilities = {"volume_backend_name": "a", "total_capacity_gb": 10**7, "free_capacity_gb": 10**7}
+        if path == "/manageable_volumes/detail":
+            return 200, {"manageable-volumes": self._images(query)}
+
+        capacity = {"total_capacity_gb": 10**7, "free_capacity_gb": 10**7}
+        pools = [
+            {"name": f"cinder@{name}#{name}", "capabilities": {"volume_backend_name": name, **capacity, **more}}
+            for name, more in self.capabilities.items()
+        ]
         return 200, {
             "/os-services": {"services": self.services},
-            "/scheduler-stats/get_pools": {"pools": [{"name": POOL, "capabilities": capabilities}]},
+            "/scheduler-stats/get_pools": {"pools": pools},
             "/types": {"volume_types": [TYPE]},
             "/types/default": {"volume_type": TYPE},
             "/messages": {"messages": []},
         }[path]
+
+    def _images(self, query):
+        images = self.images[(query.get("host") or query["cluster"]).partition("@")[2]]
+        references = [image["reference"] for image in images]
+        first = references.index(json.loads(query["marker"])) + 1 if "marker" in query else 0
+        return images[first : first + self.page_size]
 
     def _volumes(self, query):
         if query.get("marker") in self.deleted_markers:
@@ -72,6 +89,8 @@ class FakeCinder(FakeKeystone):
             "name": f"pvc-{id}",
             "status": "in-use",
             "size": 10,
+            "encrypted": False,
+            "source_volid": None,
             "availability_zone": "nova",
             "created_at": YESTERDAY,
             "updated_at": YESTERDAY,
@@ -82,5 +101,5 @@ class FakeCinder(FakeKeystone):
             "links": [{"rel": rel, "href": f"{self.url}/volumes/{id}"} for rel in ("self", "bookmark")],
         }
         if self.is_admin:
-            volume |= {"os-vol-host-attr:host": POOL, "migration_status": None}
+            volume |= {"os-vol-host-attr:host": POOL, "migration_status": None, "os-vol-mig-status-attr:name_id": None}
         return volume | self.changed.get(number, {})

@@ -4,13 +4,14 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from tests.cinder.audit.fake_cinder import volume_id
 
+from moorage.cinder.audit import image_checks
 from moorage.cinder.audit.checks import find_faults
-from moorage.cinder.audit.findings import KINDS
+from moorage.cinder.audit.findings import SEVERITY, Action
 from moorage.cinder.audit.placement import Request, causes, place
-from moorage.cinder.audit.snapshot import Pool, Service, Snapshot, Usage, Volume, VolumeType
-from moorage.cinder.audit.storage import Record, differences, merged
+from moorage.cinder.audit.snapshot import STARTED_AT, Pool, Service, Snapshot, Usage, VolumeType
+from moorage.cinder.audit.volume import Volume
+from moorage.cinder.scripts import report_facts, size_guards
 
 NOW = datetime.now(UTC)
 POOL = "cinder@a#a"
@@ -106,34 +107,12 @@ def test_the_closest_pool_gives_the_cause(size, expected):
     assert [*causes(place(snapshot, Request(snapshot.types[0], size)))] == expected
 
 
-ID = volume_id(1)
-IMAGE = f"volume-{ID}"
-RECORD = Record("v", "cinder@a", 2)
-
-
-@pytest.mark.parametrize(
-    ("images", "records", "expected"),
-    [
-        ({IMAGE: 2}, {ID: RECORD}, ""),
-        ({ID: 2}, {ID: RECORD._replace(backend="cinder@twin")}, ""),
-        ({IMAGE: 3}, {ID: RECORD}, "image-larger"),
-        ({IMAGE: 3}, {ID: RECORD._replace(is_encrypted=True)}, ""),
-        ({IMAGE: 1}, {ID: RECORD}, "image-smaller"),
-        ({}, {ID: RECORD}, "image-missing"),
-        ({f"{IMAGE}.backup.base": 2}, {ID: RECORD}, "image-unknown image-missing"),
-        ({IMAGE: 2}, {ID: RECORD._replace(backend="old@a")}, "image-of-other-backend"),
-        ({f"{IMAGE}.deleted": 2}, {}, "image-of-deleted-volume"),
-        ({f"{IMAGE}.deleted": 2, volume_id(2): 2}, {volume_id(2): RECORD._replace(source_id=ID)}, ""),
-        ({}, merged({}, {ID: RECORD}), ""),
-        ({IMAGE: 2}, merged({ID: RECORD}, {}), ""),
-        ({IMAGE: 2}, merged({ID: RECORD}, {ID: RECORD._replace(size=5)}), ""),
-    ],
-)
-def test_storage(images, records, expected):
-    assert [finding.id for finding in differences(["cinder@a", "cinder@twin"], images, records)] == expected.split()
-
-
-def test_the_reference_lists_every_kind():
+def test_the_reference_lists_every_finding_and_repair():
     page = (Path(__file__).parents[3] / "docs/reference/audit.md").read_text()
 
-    assert [id for id, kind in KINDS.items() if f"| `{id}` | {kind.severity} |" not in page] == []
+    assert [id for id, severity in SEVERITY.items() if f"| `{id}` | {severity} |" not in page] == []
+    assert [action for action in Action if f"`{action}`" not in page] == []
+
+
+def test_the_audit_agrees_with_the_scripts():
+    assert (image_checks.MAX_HEADER, STARTED_AT) == (size_guards.MAX_HEADER, report_facts.STARTED_AT)

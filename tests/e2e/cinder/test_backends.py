@@ -10,8 +10,10 @@ import aiohttp
 import pytest
 from tests.e2e.cinder.deployment import BACKEND, CINDER, NFS_SERVER, PASSWORD, deployed, session
 from tests.e2e.cinder.facade import behind_facade, delegation_service, roll_out
+from tests.e2e.cinder.repairs import Site, check
 from tests.e2e.cinder.stand_ins import IMAGE, IMAGE_DATA, stand_ins
 from tests.e2e.cinder.volume_api import reaches, volume_api
+from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import condition, holds
 from tests.real.mariadb import CLIENT
 from tests.real.process import TICK
@@ -114,6 +116,16 @@ async def test_an_rbd_backend_from_attach_to_detach(deployment, api):
     assert ceph.images("volumes") == [f"volume-{first['id']}"]
     await api.until(CINDER, "cinder", holds("VolumeServicesReady"))
     assert any(text.startswith("1 volume is left on cinder@rbd.a") for text in await api.events("VolumesLeftOnBackend"))
+
+
+async def test_one_printed_repair(deployment, api):
+    site = Site(Volumes(deployment), api, await api.sql())
+    await site.volumes.attach(api, "fast")
+    site.create()
+
+    await check(site, "failed_deletion")
+
+    await api.detach("fast")
 
 
 @pytest.mark.acceptance

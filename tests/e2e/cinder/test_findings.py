@@ -8,11 +8,9 @@ import pytest
 from tests.e2e.cinder.deployment import BACKEND, CINDER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import condition, holds
-from tests.real.mariadb import CLIENT
 from tests.real.process import poll
 
 from moorage.core.health import health_of
-from moorage.core.secret_data import secret_data
 from moorage.kube import resources
 from moorage.openstack.jobs import job_state
 
@@ -40,11 +38,7 @@ async def api(volumes):
 
 @pytest.fixture
 async def sql(api):
-    login = secret_data(await api.client.get(resources.SECRETS, api.key("cinder-db")))
-    address = (await api.client.get(resources.SERVICES, api.key("mariadb")))["spec"]["clusterIP"]
-    argv = [CLIENT, "--no-defaults", f"--host={address}", f"--user={login['username'].decode()}", "-BN", "cinder"]
-    env = {"MYSQL_PWD": login["password"].decode()}
-    return lambda text: subprocess.check_output(argv, input=text, env=env, text=True).strip()
+    return await api.sql()
 
 
 @pytest.fixture

@@ -2,19 +2,14 @@
 
 import asyncio
 import json
-import os
-import subprocess
-import sys
-from pathlib import Path
 
 import pytest
-import yaml
 from tests.docs.commands import blocks
+from tests.e2e.cinder.administrator import printed_repair, shell, start_slow_move, throttle
 from tests.e2e.cinder.deployment import BACKEND, CINDER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import holds
 from tests.real.process import poll
-from tests.real.volumes import CLOUD
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 GUIDE = "docs/guides/cinder-maintenance.md"
@@ -39,42 +34,6 @@ def volumes(tmp_path_factory):
 async def api(volumes):
     async with session(volumes.deployment) as opened:
         yield opened
-
-
-def shell(volumes, script, check=True, **variables):
-    """Run commands as the administrator of this deployment."""
-    deployment = volumes.deployment
-    client = deployment.openstack.client
-    cloud = yaml.safe_load((client.folder / "clouds.yaml").read_text())["clouds"][CLOUD]
-    env = {
-        "PATH": f"{Path(sys.executable).parent}:{client.program.parent}:{os.defpath}",
-        "HOME": str(client.folder),
-        "KUBECONFIG": str(deployment.kubeconfig),
-        "CEPH_CONF": str(deployment.ceph.conf),
-        "OS_CLOUD": CLOUD,
-        "CINDER_URL": cloud["block_storage_endpoint_override"],
-        **client.variables,
-        **variables,
-    }
-
-    done = subprocess.run(["bash", "-ec", script], env=env, capture_output=True, text=True, check=False, timeout=180)
-    assert not (check and done.returncode), done.stdout + done.stderr
-    return done
-
-
-def start_slow_move(volumes, name, backend, bytes_per_second):
-    """Start a move from `fast`, and return the volume's ID."""
-    deployment = volumes.deployment
-    id = deployment.openstack.json("volume", "show", name)["id"]
-
-    throttle(volumes, id, bytes_per_second)
-    deployment.openstack("volume", "set", "--type", backend, "--migration-policy", "on-demand", id)
-    return id
-
-
-def throttle(volumes, id, bytes_per_second):
-    limit = ("rbd_qos_read_bps_limit", str(bytes_per_second))
-    volumes.deployment.ceph.run("rbd", "config", "image", "set", f"fast/volume-{id}", *limit)
 
 
 def files(volumes):
@@ -134,16 +93,8 @@ async def test_interrupted_moves_delay_nothing_and_are_repaired(volumes, api):
     assert by_ceph in stuck
     assert by_cinder in stuck
 
-    show, define = blocks(GUIDE, "1. Check that the move is dead", "shell")
-    cancel, remove = blocks(GUIDE, "2. Remove the partial copy", "shell")
-    [reset] = blocks(GUIDE, "3. Reset the volume", "shell")
-    assert "migrating" in shell(volumes, show, VOLUME=by_ceph).stdout
-    assert f"target:{by_cinder}" in shell(volumes, show, VOLUME=copy.removeprefix("volume-")).stdout
-
-    shell(volumes, define + cancel + reset, VOLUME=by_cinder, COPY=copy.removeprefix("volume-"))
-    place = {"IMAGE": f"volume-{by_ceph}", "SOURCE": "fast", "DESTINATION": "slow"}
-    poll(lambda: shell(volumes, remove, check=False, **place).returncode == 0, what="no watcher is left", limit=40)
-    shell(volumes, define + reset, VOLUME=by_ceph)
+    for id in (by_ceph, by_cinder):
+        shell(volumes, printed_repair(volumes, "volume-move-stuck", id)["command"])
     poll(lambda: copy not in files(volumes), what="the copy is deleted", limit=30)
 
     for id, digest in zip((by_ceph, by_cinder), data, strict=True):
@@ -182,21 +133,23 @@ def test_deleting_a_source_and_its_clone_frees_both(volumes):
     poll(lambda: source not in str(volumes.deployment.ceph.images("slow")), what="the source is freed", limit=30)
 
 
-def test_guide_removes_a_leftover_only_without_clones(volumes):
+def test_guide_empties_the_trash_only_without_clones(volumes):
     ceph = volumes.deployment.ceph
-    [remove] = blocks(GUIDE, "Remove leftover images", "shell")
-    image = "slow/volume-old.deleted"
-    snapshot = f"{image}@volume-new.clone_snap"
-    ceph.run("rbd", "create", "--size", "4M", image)
+    [remove] = blocks(GUIDE, "Empty Ceph's trash", "shell")
+    snapshot = "slow/volume-old.deleted@volume-new.clone_snap"
+    ceph.run("rbd", "create", "--size", "4M", "slow/volume-old.deleted")
     ceph.run("rbd", "snap", "create", snapshot)
     ceph.run("rbd", "snap", "protect", snapshot)
     ceph.run("rbd", "clone", snapshot, "slow/volume-new")
+    ceph.run("rbd", "trash", "mv", "slow/volume-old.deleted")
+    [id] = [line.split()[0] for line in ceph.run("rbd", "trash", "ls", "slow").splitlines() if "volume-old" in line]
 
-    assert "keeping" in shell(volumes, remove, IMAGE=image).stdout
+    assert shell(volumes, remove, check=False, POOL="slow", ID=id).returncode != 0
+    assert id in ceph.run("rbd", "trash", "ls", "slow")
 
     ceph.run("rbd", "rm", "slow/volume-new")
-    shell(volumes, remove, IMAGE=image)
-    assert "volume-old.deleted" not in ceph.images("slow")
+    shell(volumes, remove, POOL="slow", ID=id)
+    assert id not in ceph.run("rbd", "trash", "ls", "slow")
 
 
 async def test_mistyped_pool_is_held_and_reverted_without_a_warning(volumes, api):

@@ -15,8 +15,8 @@ from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import RemoteError, redact
 from moorage.openstack.cloud_session import CloudSession, json_of
 
-MICROVERSION: Final = "3.63"
-"""Wallaby's. It is the first that gives a volume's type by ID."""
+MICROVERSION: Final = "3.64"
+"""Wallaby's. It is the first that shows which volumes share an encryption key."""
 _SERVICE_TYPE: Final = "block-storage"
 """The libraries also find its older names, such as volumev3."""
 _SPARE_MARKERS: Final = 10
@@ -30,6 +30,23 @@ class VolumeApi(CloudSession):
     def __init__(self, region: CloudRegion) -> None:
         super().__init__(region)
         self.url = self._endpoint(region)
+
+    @property
+    def curl_options(self) -> tuple[str, ...]:
+        """The TLS settings of this session."""
+        options = []
+        verify = self._session.verify
+        if verify is False:
+            options.append("--insecure")
+        elif isinstance(verify, str):
+            options += ["--cacert", verify]
+
+        match self._session.cert:
+            case str(certificate):
+                options += ["--cert", certificate]
+            case (certificate, key):
+                options += ["--cert", certificate, "--key", key]
+        return tuple(options)
 
     def get(self, path: str, query: Mapping[str, str] | None = None, *, version: str = MICROVERSION) -> JsonObject:
         headers = {"OpenStack-API-Version": f"volume {version}"}

@@ -17,12 +17,15 @@ from moorage.core.remote_errors import RemoteError
 from moorage.openstack.audit.findings import Gap
 
 from .api import VolumeApi
-from .snapshot import VOLUME_BINARY, Pool, Service, Snapshot, Usage, Volume, VolumeType
+from .snapshot import STARTED_AT, VOLUME_BINARY, Pool, Service, Snapshot, Usage, VolumeType
+from .volume import Volume, backend_of
 
 ALL_PROJECTS: Final = {"all_tenants": "1"}
 _HOST: Final = "os-vol-host-attr:host"
 _SERVICES_VERSION: Final = "3.7"
 """From 3.49 on, the list of services waits for the scheduler, which may be down."""
+_NAME_ID: Final = "os-vol-mig-status-attr:name_id"
+_MOVED_PREFIX: Final = "migration src for "
 _PROGRESS_STEP: Final = 10_000
 
 
@@ -60,6 +63,9 @@ class Collector:
             listed = self.api.get("/scheduler-stats/get_pools", {"detail": "true"})["pools"]
             self.snapshot.pools = [Pool(item["name"], dict(item["capabilities"])) for item in listed]
 
+            if self.snapshot.services is not None:
+                self.snapshot.services = [_with_start(item, self.snapshot.pools) for item in self.snapshot.services]
+
     def read_types(self) -> None:
         with self.reading("types"):
             self._require_admin("private types and extra specs")
@@ -75,6 +81,7 @@ class Collector:
                 used.volumes += 1
                 used.gib += volume.size
                 used.type_ids.add(volume.type_id)
+                used.is_clustered |= volume.is_clustered
 
                 if not volume.is_settled:
                     self.snapshot.unsettled.append(volume)
@@ -146,7 +153,30 @@ def volume_from(item: JsonObject) -> Volume:
         size=item["size"] or 0,
         type_id=item["volume_type_id"],
         zone=item["availability_zone"] or "",
+        name_id=item.get(_NAME_ID) or "",
+        source_id=item.get("source_volid") or "",
+        moved_id=_moved_id(item) if item.get("migration_status") == "deleting" else "",
+        key_id=item.get("encryption_key_id") or "",
+        is_encrypted=bool(item.get("encrypted")),
+        is_attached=bool(item.get("attachments")),
+        is_clustered=bool(item.get("cluster_name")),
+        is_in_group=bool(item.get("group_id") or item.get("consistencygroup_id")),
     )
+
+
+def _moved_id(item: JsonObject) -> str:
+    """Cinder stores this link only in the description. The image has the same ID unless the volume had moved before."""
+    description: str = item.get("description") or ""
+    if description.startswith(_MOVED_PREFIX):
+        return description.removeprefix(_MOVED_PREFIX)
+    return item.get(_NAME_ID) or ""
+
+
+def _with_start(service: Service, pools: list[Pool]) -> Service:
+    for pool in pools:
+        if pool.is_run_by_moorage and backend_of(pool.name) == service.host:
+            return service._replace(started_at=time_from(pool.capabilities[STARTED_AT]))
+    return service
 
 
 def type_from(item: JsonObject) -> VolumeType:

@@ -15,29 +15,25 @@ from moorage.core.printable import printable
 from moorage.core.remote_errors import RemoteError
 from moorage.core.spelling import did_you_mean
 from moorage.core.timestamps import format_timestamp
-from moorage.openstack.audit.findings import Gap, reaches
+from moorage.openstack.audit.findings import Gap, Repair, reaches
 
-from . import checks
+from . import checks, image_checks
 from .collect import ALL_PROJECTS, Collector, shows_internals, time_from, volume_from
 from .explanation import Cause, Explanation
-from .findings import KINDS, Finding
-from .placement import Fit, Request, causes, place
-from .snapshot import Snapshot, Usage, Volume, VolumeType, backend_of
+from .facts import Presence, facts_of
+from .findings import Finding
+from .placement import Fit, Request, causes, place, unevaluated_filters
+from .repairs.placement import repair_type
+from .snapshot import Snapshot, Usage, VolumeType
+from .storage import NOT_COMPARED, read_storage
+from .volume import Volume, backend_of
 
 _ID: Final = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 _MAX_MESSAGES: Final = "3"
-_FIXES: Final = {
-    Fit.BACKEND_NAME: KINDS["type-backend-unknown"].fix,
-    Fit.EXTRA_SPEC: KINDS["type-spec-unmatched"].fix,
-    Fit.ZONE: "Choose another availability zone, or correct the type or the backend's backend_availability_zone",
-    Fit.TOO_LARGE: "Create a smaller volume, or add storage",
-    Fit.NO_BACKEND: "Attach a backend",
-}
-"""Each other obstacle is named after a kind of finding, and has its fix."""
 _NOT_REPRODUCED: Final = Cause(
     "not-reproduced",
     "a pool could take such a volume now; the cause has passed, or lies in a driver, a hint or an additional filter",
-    "Delete the volume and create it again. If that fails too, search the scheduler's log for its ID",
+    Repair("Delete the volume and create it again. If that fails too, search the scheduler's log for its ID"),
 )
 
 
@@ -49,7 +45,8 @@ def explain_request(collector: Collector, type_name: str | None, size: int, zone
 
     name = volume_type.name if volume_type else type_name
     subject = f"a new volume of {size} GiB, of " + (f"type {name}" if name else "the default type")
-    explanation = Explanation(subject, snapshot.gaps, "It can be placed, if the project's quota allows it.")
+    conclusion = "The default filters would place it, if the project's quota allows it."
+    explanation = Explanation(subject, snapshot.gaps, conclusion)
 
     collector.read_pools()
     if volume_type is not None:
@@ -61,7 +58,7 @@ def explain_request(collector: Collector, type_name: str | None, size: int, zone
     return explanation
 
 
-def explain_volume(collector: Collector, name_or_id: str) -> Explanation:
+def explain_volume(collector: Collector, name_or_id: str, *, with_storage: bool = False) -> Explanation:
     snapshot = collector.snapshot
     collector.read_services()
     item = _find_volume(collector, name_or_id)
@@ -80,9 +77,33 @@ def explain_volume(collector: Collector, name_or_id: str) -> Explanation:
     collector.read_pools()
     if volume.was_refused:
         _explain_refusal(collector, volume, explanation)
+        return explanation
+
+    if with_storage:
+        _read_storage(collector, volume, explanation)
     else:
-        explanation.causes = [_cause(finding) for finding in _faults_of(snapshot, volume)]
+        explanation.limits.append(NOT_COMPARED)
+
+    explanation.causes = [_cause(finding) for finding in _faults_of(snapshot, volume)]
     return explanation
+
+
+def _read_storage(collector: Collector, volume: Volume, explanation: Explanation) -> None:
+    snapshot = collector.snapshot
+    collector.read_volumes()
+    if snapshot.gaps:
+        return
+
+    read_storage(collector)
+    explanation.limits += image_checks.unchecked_sizes(snapshot, [volume])
+
+    presence = facts_of(snapshot, volume).presence
+    if presence is Presence.CHANGING:
+        snapshot.gaps.append(Gap("failed", "storage", "the volume changed while its storage was read"))
+    elif presence is Presence.PRESENT:
+        # The other backends can only have further copies, so they do not decide the result.
+        explanation.limits += snapshot.gaps
+        snapshot.gaps.clear()
 
 
 def _explain_refusal(collector: Collector, volume: Volume, explanation: Explanation) -> None:
@@ -101,18 +122,27 @@ def _add_placement(collector: Collector, request: Request, explanation: Explanat
     collector.read_volumes()
     explanation.pools = place(collector.snapshot, request)
     for fit, reason in causes(explanation.pools).items():
-        explanation.causes.append(Cause(fit.value, reason, _FIXES.get(fit) or KINDS[fit].fix))
+        explanation.causes.append(Cause(fit.value, reason, repair_type(collector.snapshot, request.type, fit)))
+
+    fitting = {placement.pool for placement in explanation.pools if placement.fit is Fit.FITS}
+    explanation.limits += unevaluated_filters(pool for pool in collector.snapshot.pools or () if pool.name in fitting)
 
 
 def _faults_of(snapshot: Snapshot, volume: Volume) -> list[Finding]:
-    """Audit a cloud that has only this volume, and keep the findings that affect it."""
-    alone = replace(snapshot, usage={volume.pool: Usage(1, volume.size)}, unsettled=[volume])
-    return [finding for finding in checks.find_faults(alone) if _affects(finding, volume)]
+    """Audit a cloud that has only this volume and the other records of its move, and keep what affects them."""
+    records = [volume, *facts_of(snapshot, volume).temporary]
+    if snapshot.storage is not None and volume.owner_id in snapshot.storage.volumes:
+        records.append(snapshot.storage.volumes[volume.owner_id])
+
+    usage = Usage(1, volume.size, is_clustered=volume.is_clustered)
+    alone = replace(snapshot, usage={volume.pool: usage}, unsettled=records)
+    labels = {record.label for record in records}
+
+    found = [finding for finding in checks.find_faults(alone) if finding.object in labels or _affects(finding, volume)]
+    return [*image_checks.image_faults(snapshot, volume), *found]
 
 
 def _affects(finding: Finding, volume: Volume) -> bool:
-    if finding.object == volume.label:
-        return True
     if finding.id == "scheduler-down":
         return not volume.is_settled
     if not volume.pool or finding.backend != backend_of(volume.pool):
@@ -130,23 +160,24 @@ def _size_limits(volume_type: VolumeType, size: int) -> list[Cause]:
     for key, is_beyond in (("provisioning:min_vol_size", operator.lt), ("provisioning:max_vol_size", operator.gt)):
         limit = volume_type.extra_specs.get(key) or ""
         if limit.isdecimal() and is_beyond(size, int(limit)):
-            found.append(Cause("size-not-allowed", f"the type has {key} {limit}", "Choose another size or type"))
+            repair = Repair("Choose another size or type")
+            found.append(Cause("size-not-allowed", f"the type has {key} {limit}", repair))
     return found
 
 
 def _conclusion(snapshot: Snapshot, volume: Volume) -> str:
     if volume.is_settled:
-        return "The volume has no fault, and its backend is up."
+        return "Its record is in order, and its backend is up."
 
     age = format_age((snapshot.now - volume.updated_at).total_seconds())
     return (
         f"It has been {volume.status} for {age}, and its backend is up. Cinder does not show whether the operation"
-        " still runs. If the service has restarted since, lower --stuck-after to see the repair."
+        " still runs. If the service has restarted since, add --compare-storage --assume-stopped to see the repair."
     )
 
 
 def _cause(finding: Finding) -> Cause:
-    return Cause(finding.id, f"{finding.object}: {finding.message}", finding.fix)
+    return Cause(finding.id, f"{finding.object}: {finding.message}", finding.repair)
 
 
 def _messages(collector: Collector, volume: Volume) -> list[str]:
@@ -180,7 +211,7 @@ def _find_volume(collector: Collector, name_or_id: str) -> JsonObject:
                 raise
 
     listed = collector.api.get("/volumes/detail", ALL_PROJECTS | {"name": name_or_id}).get("volumes", ())
-    found = [item for item in listed if not str(item.get("migration_status")).startswith("target:")]
+    found = [item for item in listed if not volume_from(item).is_temporary]
     if len(found) == 1:
         return dict(found[0])
 

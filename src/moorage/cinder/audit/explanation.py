@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.openstack.audit.findings import Gap
+from moorage.openstack.audit.findings import Gap, Repair
 
 from .placement import Placement
 
@@ -16,7 +16,7 @@ from .placement import Placement
 class Cause(NamedTuple):
     id: str
     message: str
-    fix: str
+    repair: Repair
 
 
 @dataclass(slots=True)
@@ -29,6 +29,8 @@ class Explanation:
     """Cinder's own messages to the user, newest first."""
     pools: list[Placement] = field(default_factory=list)
     causes: list[Cause] = field(default_factory=list)
+    limits: list[Gap] = field(default_factory=list)
+    """Unchecked things that, unlike gaps, leave the result as it is."""
 
     @property
     def result(self) -> str:
@@ -40,10 +42,10 @@ class Explanation:
         return {
             "subject": self.subject,
             "result": self.result,
-            "causes": [cause._asdict() for cause in self.causes],
+            "causes": [{"id": cause.id, "message": cause.message, **cause.repair.to_wire()} for cause in self.causes],
             "pools": [{"name": item.pool, "result": item.fit, "reason": item.reason} for item in self.pools],
             "messages": self.messages,
-            "notSeen": [gap._asdict() for gap in self.gaps],
+            "notSeen": [gap._asdict() for gap in self.gaps + self.limits],
         }
 
     def to_text(self) -> str:
@@ -59,9 +61,9 @@ class Explanation:
             yield ["POOLS NOW", *rows]
 
         for cause in self.causes:
-            yield [f"CAUSE  {cause.id}", f"  {cause.message}", f"  Fix: {cause.fix}."]
+            yield [f"CAUSE  {cause.id}", f"  {cause.message}", *cause.repair.lines()]
 
-        if self.gaps:
-            yield ["NOT CHECKED", *(f"  {gap.object}: {gap.reason}" for gap in self.gaps)]
+        if unchecked := self.gaps + self.limits:
+            yield ["NOT CHECKED", *(f"  {gap.object}: {gap.reason}" for gap in unchecked)]
         if self.result == "ok":
             yield [self.if_sound]

@@ -22,6 +22,13 @@ _COMPARISONS: Final[Mapping[str, Callable[[Any, Any], bool]]] = {
 _NUMERIC: Final = {**_COMPARISONS, "=": operator.ge}
 _TEXTUAL: Final = {f"s{name}": test for name, test in {**_COMPARISONS, "<": operator.lt, ">": operator.gt}.items()}
 _OPERATORS: Final = frozenset({*_NUMERIC, *_TEXTUAL, "<in>", "<is>", "<or>"})
+_PROTOCOL_SPELLINGS: Final = (
+    ["iSCSI", "iscsi"],
+    ["FC", "fibre_channel", "fc"],
+    ["NFS", "nfs"],
+    ["NVMe-oF", "NVMeOF", "nvmeof"],
+)
+"""The scheduler accepts each, but the API shows only the first."""
 
 
 def mismatch(key: str, requirement: str | None, capabilities: Mapping[str, Any]) -> str:
@@ -38,6 +45,9 @@ def mismatch(key: str, requirement: str | None, capabilities: Mapping[str, Any])
             hint = did_you_mean(name, capabilities)
             return f'the pool does not report the extra spec "{key}"' + (f" ({hint})" if hint else "")
         value = value[name]
+
+    if path == ["storage_protocol"]:
+        value = next((spellings for spellings in _PROTOCOL_SPELLINGS if value in spellings), value)
 
     if any(matches(item, requirement) for item in (value if isinstance(value, list) else [value])):
         return ""

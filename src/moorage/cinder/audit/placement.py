@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple
 
 from moorage.core.listing import join_limited
+from moorage.openstack.audit.findings import Gap
 
 from .capacity import capacity_of, has_unknown_reserve
 from .extra_specs import BACKEND_NAME_KEYS, matches, mismatch
-from .snapshot import Pool, Service, Snapshot, VolumeType, backend_of
+from .snapshot import Pool, Service, Snapshot, VolumeType
+from .volume import backend_of
 
 
 class Fit(StrEnum):
@@ -68,6 +70,16 @@ def causes(placements: Sequence[Placement]) -> dict[Fit, str]:
     }
 
 
+def unevaluated_filters(pools: Iterable[Pool]) -> Iterator[Gap]:
+    reason = "the API does not show the scheduler's filters, so the default ones are assumed"
+    yield Gap("outside-api", "cinder.conf", reason)
+
+    for pool in pools:
+        if function := pool.capabilities.get("filter_function"):
+            reason = f'"{function}" was not evaluated; with DriverFilter, it can refuse a volume'
+            yield Gap("outside-api", f"filter_function of {pool.name}", reason)
+
+
 def room_for(snapshot: Snapshot, pool: Pool, size: int, *, is_thin: bool = True) -> Placement:
     if pool.capabilities.get("backend_state") == "down":
         return Placement(pool.name, Fit.UNREACHABLE, "the driver reports that its storage is down")
@@ -77,6 +89,8 @@ def room_for(snapshot: Snapshot, pool: Pool, size: int, *, is_thin: bool = True)
         return Placement(pool.name, Fit.FULL, "the scheduler skips a pool with reserved_percentage and no known size")
     if capacity is None:
         return Placement(pool.name, Fit.FITS, "the driver does not report its capacity")
+    if capacity.total <= 0 and "storage_protocol" in pool.capabilities and not pool.is_ceph:  # Ceph rounds a tiny quota
+        return Placement(pool.name, Fit.UNREACHABLE, "the driver reports a size of 0, so it may not reach its storage")
     if capacity.is_full:
         return Placement(pool.name, Fit.FULL, f"the storage is full, at {capacity.total:.0f} GiB")
     if size <= capacity.room:

@@ -8,14 +8,12 @@ from typing import Final
 from moorage.openstack.audit.findings import Gap, Result
 from moorage.openstack.audit.report import Report
 
-from . import checks
+from . import checks, image_checks
 from .collect import Collector
 from .findings import Finding
-from .storage import compare_storage
+from .placement import unevaluated_filters
+from .storage import NOT_COMPARED, read_storage
 
-OUTSIDE_API: Final = Gap(
-    "outside-api", "cinder.conf", "the API does not show the scheduler's filters, so the default ones are assumed"
-)
 _CHECKS: Final = {
     "services": (checks.services, ("services",), "every service is up and enabled"),
     "pools": (checks.pools, ("pools", "services", "volumes"), "every pool that the scheduler lists has room"),
@@ -31,6 +29,8 @@ def audit(collector: Collector, *, with_storage: bool = False) -> Report:
     collector.read_pools()
     collector.read_types()
     collector.read_volumes()
+    if with_storage and not snapshot.gaps:
+        read_storage(collector)
 
     findings: list[Finding] = []
     results = {}
@@ -40,16 +40,22 @@ def audit(collector: Collector, *, with_storage: bool = False) -> Report:
         results[name] = _result(found, [gap for gap in snapshot.gaps if gap.object in needs], clean)
 
     reported = {finding.object for finding in findings}
-    recent = [volume for volume in snapshot.unsettled if volume.label not in reported]
+    recent = [volume for volume in snapshot.unsettled if volume.label not in reported and not volume.is_move_target]
+
+    differences: list[Finding] = []
+    limits: list[Gap] = []
+    if storage := snapshot.storage:
+        differences += image_checks.differences(snapshot, storage)
+        limits += image_checks.unchecked_sizes(snapshot, storage.volumes.values())
+        limits += image_checks.unchecked_clones(storage)
 
     if with_storage:
-        found = [] if snapshot.gaps else compare_storage(collector)
-        findings += found
-        results["storage"] = _result(found, snapshot.gaps, "the images match the database")
+        findings += differences
+        results["storage"] = _result(differences, snapshot.gaps + limits, "the images match the database")
     else:
-        snapshot.gaps.append(Gap("skipped", "storage", "add --compare-storage to find wrong sizes and missing images"))
+        snapshot.gaps.append(NOT_COMPARED)
 
-    gaps = [*snapshot.gaps, OUTSIDE_API]
+    gaps = [*snapshot.gaps, *limits, *unevaluated_filters(snapshot.pools or ())]
     if recent:
         reason = f"{len(recent)} are younger than --stuck-after, and the API does not show whether they still run"
         gaps.append(Gap("outside-api", "unfinished operations", reason))

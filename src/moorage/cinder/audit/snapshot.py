@@ -1,4 +1,4 @@
-"""The observed state of a Cinder. Its size follows the number of faults, not the number of volumes.
+"""The observed state of a Cinder. Without its storage, its size follows the number of faults, not that of volumes.
 
 A backend is named `HOST@SECTION`, and a pool `HOST@SECTION#POOL`. In an active-active deployment, the name of the
 cluster replaces that of the host.
@@ -13,15 +13,14 @@ from typing import Any, Final, NamedTuple
 
 from moorage.openstack.audit.findings import Gap
 
+from .images import Storage
+from .volume import Volume, backend_of
+
 VOLUME_BINARY: Final = "cinder-volume"
 SCHEDULER_BINARY: Final = "cinder-scheduler"
 STUCK_AFTER: Final = timedelta(hours=1)
-SETTLED_STATES: Final = ("available", "in-use", "awaiting-transfer")
-SETTLED_MIGRATIONS: Final = ("", "none", "success")
-
-
-def backend_of(pool: str) -> str:
-    return pool.partition("#")[0]
+STARTED_AT: Final = "moorage_started_at"
+"""The capability in which a service that Moorage runs reports the start of its process."""
 
 
 class Service(NamedTuple):
@@ -51,6 +50,14 @@ class Pool(NamedTuple):
     name: str
     capabilities: Mapping[str, Any]
 
+    @property
+    def is_ceph(self) -> bool:
+        return self.capabilities.get("storage_protocol") == "ceph"
+
+    @property
+    def is_run_by_moorage(self) -> bool:
+        return STARTED_AT in self.capabilities
+
 
 class VolumeType(NamedTuple):
     id: str
@@ -58,41 +65,21 @@ class VolumeType(NamedTuple):
     extra_specs: Mapping[str, str | None]
 
 
-class Volume(NamedTuple):
-    id: str
-    status: str
-    pool: str
-    """Empty if the scheduler has not placed it."""
-    updated_at: datetime
-    migration_status: str = ""
-    name: str = ""
-    size: int = 0
-    type_id: str = ""
-    zone: str = ""
-
-    @property
-    def is_settled(self) -> bool:
-        return self.status in SETTLED_STATES and self.migration_status in SETTLED_MIGRATIONS
-
-    @property
-    def is_moving(self) -> bool:
-        return self.status == "retyping" or self.migration_status not in (*SETTLED_MIGRATIONS, "error")
-
-    @property
-    def was_refused(self) -> bool:
-        """Whether its creation failed before it reached a backend."""
-        return self.status == "error" and not self.pool
-
-    @property
-    def label(self) -> str:
-        return f'volume {self.id} "{self.name}"' if self.name else f"volume {self.id}"
-
-
 @dataclass(slots=True)
 class Usage:
     volumes: int = 0
     gib: int = 0
     type_ids: set[str] = field(default_factory=set)
+    is_clustered: bool = False
+
+
+class Client(NamedTuple):
+    """How the commands of a repair reach this Cinder."""
+
+    cloud: str = ""
+    url: str = ""
+    curl_options: tuple[str, ...] = ()
+    namespace: str = ""
 
 
 @dataclass(slots=True)
@@ -109,7 +96,21 @@ class Snapshot:
     usage: dict[str, Usage] | None = None
     """By the pool that each volume names."""
     unsettled: list[Volume] = field(default_factory=list)
+    storage: Storage | None = None
     gaps: list[Gap] = field(default_factory=list)
+    client: Client = field(default_factory=Client)
+    assumes_stopped: bool = False
+    """The user has confirmed that the unfinished operation no longer runs."""
+
+    def is_cluster(self, backend: str) -> bool:
+        return any(service.cluster == backend for service in self.services_of(backend))
+
+    def pool_of(self, backend: str) -> str:
+        return next((pool.name for pool in self.pools or () if backend_of(pool.name) == backend), "")
+
+    @property
+    def is_run_by_moorage(self) -> bool:
+        return bool(self.client.namespace) or any(pool.is_run_by_moorage for pool in self.pools or ())
 
     def services_of(self, backend: str) -> list[Service]:
         services = self.services or ()
@@ -118,7 +119,8 @@ class Snapshot:
     def usage_of(self, backend: str) -> Usage:
         parts = [usage for pool, usage in (self.usage or {}).items() if backend_of(pool) == backend]
         type_ids = {id for part in parts for id in part.type_ids}
-        return Usage(sum(part.volumes for part in parts), sum(part.gib for part in parts), type_ids)
+        is_clustered = any(part.is_clustered for part in parts)
+        return Usage(sum(part.volumes for part in parts), sum(part.gib for part in parts), type_ids, is_clustered)
 
     def type_of(self, volume: Volume) -> VolumeType | None:
         return next((item for item in self.types or () if item.id == volume.type_id), None)

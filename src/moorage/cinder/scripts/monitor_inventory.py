@@ -21,8 +21,9 @@ _SERVICES = """
     FROM services WHERE deleted = 0 ORDER BY id
 """
 _USAGE = """
-    SELECT COALESCE(NULLIF(cluster_name, ''), host) AS pool, COUNT(*) AS volumes, SUM(size) AS gib FROM volumes
-    WHERE deleted = 0 AND host <> '' AND {scope} GROUP BY 1
+    SELECT COALESCE(NULLIF(cluster_name, ''), host) AS pool, COUNT(*) AS volumes, SUM(size) AS gib,
+        MAX(COALESCE(cluster_name, '') <> '') AS is_clustered
+    FROM volumes WHERE deleted = 0 AND host <> '' AND {scope} GROUP BY 1
 """
 _UNSETTLED = """
     SELECT id, status, pool, migration_status, updated_at FROM (
@@ -30,7 +31,7 @@ _UNSETTLED = """
             COALESCE(updated_at, created_at) AS updated_at,
             ROW_NUMBER() OVER (PARTITION BY status, LEFT(migration_status, 6) ORDER BY updated_at, id) AS place
         FROM volumes WHERE deleted = 0 AND status <> '' AND {scope}
-        AND (status NOT IN %(states)s OR migration_status NOT IN %(migrations)s)
+        AND (status NOT IN %(states)s OR migration_status NOT IN %(migrations)s OR host IS NULL)
     ) AS ranked WHERE place <= 100 AND updated_at IS NOT NULL ORDER BY place, id LIMIT 1000
 """
 """The limit applies to each state, so that many old errors do not hide a stuck move."""
@@ -87,7 +88,10 @@ def _without_ids(service: Facts) -> Facts:
 
 def _usage(cursor: Any, scope: str, host: str = "") -> Facts:
     found = rows(cursor, _USAGE.format(scope=scope), {"host": host})
-    return {row["pool"]: {"volumes": row["volumes"], "gib": int(row["gib"] or 0)} for row in found}
+    return {
+        row["pool"]: {"volumes": row["volumes"], "gib": int(row["gib"] or 0), "is_clustered": bool(row["is_clustered"])}
+        for row in found
+    }
 
 
 def _unsettled(cursor: Any, scope: str, host: str = "") -> list[Facts]:

@@ -10,7 +10,8 @@ from typing import Final
 from moorage.cinder.audit.checks import find_faults, types
 from moorage.cinder.audit.findings import Finding
 from moorage.cinder.audit.placement import Fit, Request, place
-from moorage.cinder.audit.snapshot import SCHEDULER_BINARY, VOLUME_BINARY, Pool, Service, Snapshot, backend_of
+from moorage.cinder.audit.snapshot import SCHEDULER_BINARY, VOLUME_BINARY, Client, Pool, Service, Snapshot
+from moorage.cinder.audit.volume import backend_of
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.diagnosis import Inventory
 from moorage.cinder.workload.findings import uses_filter
@@ -48,7 +49,10 @@ def cinder_findings(
     others = [item for item in others if item.is_up or item.binary != VOLUME_BINARY or item.backend not in occupied]
 
     scheduler = Service(SCHEDULER_BINARY, name, is_up=True)
-    found = find_faults(Snapshot(now, services=[scheduler, *others], usage=usage, unsettled=inventory.unsettled))
+    client = Client(namespace=cinder.metadata.namespace or "")
+    found = find_faults(
+        Snapshot(now, services=[scheduler, *others], usage=usage, unsettled=inventory.unsettled, client=client)
+    )
 
     has_foreign_pools = any(item.binary == VOLUME_BINARY and item.is_up for item in others)
     is_cheap = 0 < len(own) * len(inventory.types) <= _MAX_PLACEMENTS

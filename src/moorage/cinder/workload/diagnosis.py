@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from moorage.cinder.audit.snapshot import Service, Usage, Volume, VolumeType
+from moorage.cinder.audit.snapshot import Service, Usage, VolumeType
+from moorage.cinder.audit.volume import Volume
 from moorage.schema.model import Model
 
 DIAGNOSES: Final = (

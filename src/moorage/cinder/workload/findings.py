@@ -7,7 +7,7 @@ from itertools import groupby
 from typing import Final
 
 from moorage.cinder.audit.checks import by_severity
-from moorage.cinder.audit.findings import KINDS, Finding
+from moorage.cinder.audit.findings import SEVERITY, Finding
 from moorage.cinder.types.service import Cinder
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
@@ -15,6 +15,7 @@ from moorage.core.printable import printable
 
 _MAX_LISTED: Final = 10
 _MAX_LENGTH: Final = 500
+_SEVERAL_REPAIRS: Final = "`moorage cinder audit --compare-storage` prints the repair of each"
 
 
 def uses_filter(cinder: Cinder, name: str) -> bool:
@@ -36,11 +37,11 @@ def _describe(findings: Sequence[Finding]) -> str:
 
 
 def _entry(id: str, findings: Sequence[Finding]) -> JsonObject:
-    kind = KINDS[id]
+    repairs = {str(finding.repair) for finding in findings}
     return {
         "id": id,
-        "severity": kind.severity,
+        "severity": SEVERITY[id],
         "count": len(findings),
         "message": _describe(findings),
-        "fix": kind.fix,
+        "fix": printable(repairs.pop()) if len(repairs) == 1 else _SEVERAL_REPAIRS,
     }

@@ -6,18 +6,14 @@ import json
 
 import click
 
-from moorage.cli.cinder.reading import open_collector, stuck_after_option
+from moorage.cli.cinder.reading import compare_storage_option, open_collector, stuck_after_option
 from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
 
 
 @click.command("audit", short_help="Find unusable types, pools and volumes in any Cinder.")
 @os_cloud_option
 @fail_on_option
-@click.option(
-    "--compare-storage",
-    is_flag=True,
-    help="Also compare the database with the images in Ceph. The volume services open every image, which is slow.",
-)
+@compare_storage_option
 @stuck_after_option
 @click.option("--quiet", "-q", is_flag=True, help="Do not show progress on standard error.")
 @output_option

@@ -7,7 +7,7 @@ import sys
 
 import click
 
-from moorage.cli.cinder.reading import open_collector, stuck_after_option
+from moorage.cli.cinder.reading import compare_storage_option, open_collector, stuck_after_option
 from moorage.cli.options import Output, os_cloud_option, output_option
 from moorage.core.errors import InputError
 
@@ -18,6 +18,12 @@ from moorage.core.errors import InputError
 @click.option("--type", "type_name", metavar="TYPE", help="Type of a new volume. Default: your project's default type.")
 @click.option("--size", type=click.IntRange(min=1), metavar="GIB", help="Size of a new volume. Default: 1.")
 @click.option("--availability-zone", metavar="ZONE", help="Availability zone of a new volume. Default: any.")
+@compare_storage_option
+@click.option(
+    "--assume-stopped",
+    is_flag=True,
+    help="Confirm that the volume's operation no longer runs, for example because its service has restarted.",
+)
 @stuck_after_option
 @output_option
 def command(
@@ -26,6 +32,8 @@ def command(
     type_name: str | None,
     size: int | None,
     availability_zone: str | None,
+    compare_storage: bool,
+    assume_stopped: bool,
     stuck_after: str,
     output: Output,
 ) -> None:
@@ -43,10 +51,13 @@ def command(
         raise InputError("VOLUME", "cannot be combined with --type, --size or --availability-zone", "Give only one")
     if not volume and not describes_new_volume:
         raise InputError("VOLUME", "is missing", "Name a volume, or describe a new one with --type and --size")
+    if not volume and (compare_storage or assume_stopped):
+        raise InputError("VOLUME", "is needed for --compare-storage and --assume-stopped", "Name a volume")
 
     with open_collector(os_cloud, stuck_after, quiet=not sys.stderr.isatty()) as collector:
         if volume:
-            explanation = explain_volume(collector, volume)
+            collector.snapshot.assumes_stopped = assume_stopped
+            explanation = explain_volume(collector, volume, with_storage=compare_storage)
         else:
             explanation = explain_request(collector, type_name, size or 1, availability_zone or "")
 

@@ -19,6 +19,11 @@ _TIMEOUT: Final = 120
 """Seconds per request. Cinder itself waits 60 for a service that does not respond."""
 _LONGEST: Final = timedelta(days=36500).total_seconds()
 
+compare_storage_option = click.option(
+    "--compare-storage",
+    is_flag=True,
+    help="Also compare the database with the storage, which most repairs need. This opens every image, so it is slow.",
+)
 stuck_after_option = click.option(
     "--stuck-after",
     default="1h",
@@ -31,7 +36,7 @@ stuck_after_option = click.option(
 def open_collector(os_cloud: str | None, stuck_after: str, *, quiet: bool) -> Iterator[Collector]:
     from moorage.cinder.audit.api import VolumeApi
     from moorage.cinder.audit.collect import Collector
-    from moorage.cinder.audit.snapshot import Snapshot
+    from moorage.cinder.audit.snapshot import Client, Snapshot
     from moorage.openstack.clouds import open_cloud
 
     def show_progress(line: str) -> None:
@@ -40,4 +45,6 @@ def open_collector(os_cloud: str | None, stuck_after: str, *, quiet: bool) -> It
 
     limit = timedelta(seconds=min(positive_seconds("--stuck-after", stuck_after), _LONGEST))
     with open_cloud(os_cloud, _TIMEOUT) as region:
-        yield Collector(VolumeApi(region), Snapshot(datetime.now(UTC), limit), show_progress)
+        api = VolumeApi(region)
+        client = Client(os_cloud or "", api.url, api.curl_options)
+        yield Collector(api, Snapshot(datetime.now(UTC), limit, client=client), show_progress)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from moorage.keystone.backend.federation import reusable_names
-from moorage.openstack.audit.findings import Kind
+from moorage.openstack.audit.findings import Kind, Repair
 
 _OFFBOARD: Final = "If the user has left, run `moorage keystone offboard USER`"
 _WITHOUT_RULE: Final = (
@@ -135,5 +135,5 @@ class Finding(NamedTuple):
         return KINDS[self.id].severity
 
     @property
-    def fix(self) -> str:
-        return KINDS[self.id].fix
+    def repair(self) -> Repair:
+        return Repair(KINDS[self.id].fix)

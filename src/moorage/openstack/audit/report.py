@@ -52,7 +52,7 @@ class Report:
                     "object": item.object,
                     "message": item.message,
                     "severity": item.severity,
-                    "fix": item.fix,
+                    **item.repair.to_wire(),
                 }
                 for item in self.findings
             ],
@@ -64,10 +64,9 @@ class Report:
         return "\n".join(map(printable, self._lines()))
 
     def _lines(self) -> Iterator[str]:
-        for (id, severity, fix), findings in groupby(self.findings, lambda item: (item.id, item.severity, item.fix)):
+        for (id, severity), findings in groupby(self.findings, lambda item: (item.id, item.severity)):
             yield f"{severity.upper()}  {id}"
-            yield from _shortened([f"{finding.object}: {finding.message}" for finding in findings])
-            yield f"  Fix: {fix}."
+            yield from _with_repairs([*findings])
             yield ""
 
         yield "CHECKS"
@@ -96,7 +95,20 @@ class Report:
         return [id for id, (result, _) in self.checks.items() if result is wanted]
 
 
+def _with_repairs(findings: Sequence[AnyFinding]) -> Iterator[str]:
+    """List the findings of one kind, and each repair after those that share it."""
+    for repair, sharing in groupby(findings[:_MAX_LINES], lambda finding: finding.repair):
+        yield from (f"  {finding.object}: {finding.message}" for finding in sharing)
+        yield from repair.lines()
+
+    yield from _omitted(len(findings))
+
+
 def _shortened(lines: Sequence[str]) -> Iterator[str]:
     yield from (f"  {line}" for line in lines[:_MAX_LINES])
-    if len(lines) > _MAX_LINES:
-        yield f"  and {len(lines) - _MAX_LINES} more, which `-o json` lists"
+    yield from _omitted(len(lines))
+
+
+def _omitted(count: int) -> Iterator[str]:
+    if count > _MAX_LINES:
+        yield f"  and {count - _MAX_LINES} more, which `-o json` lists"
