@@ -208,6 +208,18 @@ async def test_removals_apply_while_a_client_id_is_held(env):
     assert "mistyped" not in await served_text(env)
 
 
+@on_both
+@pytest.mark.parametrize("seconds", [3600, None], ids=["longer", "default"])
+async def test_held_edit_does_not_lengthen_sessions(env, seconds):
+    before = await serve(env, sessionSeconds=60)
+
+    await env.edit("staff", oidc={"clientID": "mistyped", "sessionSeconds": seconds})
+    await env.settle()
+
+    assert await env.served_files() == before
+    assert await env.reason("ConfigProjected", "staff") == "ChangeHeldBack"
+
+
 async def test_saml_is_unknown_until_something_fails(env):
     before = await serve(env, "SAML")
     assert await verdict(env) == ("Unknown", "LoginNotTestable")

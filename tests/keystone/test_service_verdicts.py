@@ -123,6 +123,21 @@ async def test_new_public_endpoint_is_held_while_it_does_not_respond(env, proxy,
     assert await env.served_files() != files
 
 
+@pytest.mark.parametrize("status", [404, 503])
+async def test_outage_does_not_release_a_rejected_public_endpoint(env, proxy, status):
+    url = f"{proxy.url}/new/v3"
+    rejected = held_change_of(await publish(env, url))
+
+    proxy.prefixes = ()
+    proxy.status = status
+    await env.settle()
+
+    keystone = await env.get("keystone", KIND.resource)
+    assert keystone["status"]["endpoint"] == f"{proxy.url}/old/v3"
+    assert held_change_of(keystone).revision == rejected.revision
+    assert url not in str(await env.get("keystone-bootstrap", JOBS))
+
+
 async def test_held_configuration_delays_no_removal_of_access(env):
     await env.attach("corp", "LDAP")
     await env.settle()
