@@ -9,9 +9,12 @@ from tests.compatibility.signatures import signatures
 
 from moorage.compat import MOVED_MODULES
 
+RECORDS = (*RELEASES, "3939256")
+"""3939256 is a second record of 0.5.0. It has the code of 72ea0cd, so it needs no data or upgrade tests of its own."""
+
 
 def released(category):
-    lines = {line for release in RELEASES for line in recorded("interface", release) if line.split()[0] == category}
+    lines = {line for release in RECORDS for line in recorded("interface", release) if line.split()[0] == category}
     assert lines
     return lines
 
