@@ -67,12 +67,12 @@ def test_a_port_in_use_stops_the_start(tmp_path, moorage):
 
 def test_the_shipped_unit_is_the_generated_one():
     shipped = Path(__file__).parents[2] / "deploy/systemd/moorage.service"
-    assert shipped.read_text() == unit(["/usr/local/bin/moorage", "up", "--data=/var/lib/moorage"], "root")
+    assert shipped.read_text() == unit(["/usr/local/bin/moorage", "up", "--data=/var/lib/moorage", "--exact"], "root")
 
 
 def test_the_printed_unit_has_the_options_with_absolute_quoted_paths(tmp_path, moorage):
     done = moorage("up", "--data", '50% "$HOME"\n', "--port", 6443, "--publish", "a/b=[::1]:80", "--print-unit")
-    expected = rf' up "--data={tmp_path}/50%% \x22$$HOME\x22\x0a" --port=6443 "--publish=a/b=[::1]:80"'
+    expected = rf' up "--data={tmp_path}/50%% \x22$$HOME\x22\x0a" --exact --port=6443 "--publish=a/b=[::1]:80"'
     assert f"{expected}\n" in done.stdout
     assert not list(tmp_path.iterdir())
 

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import getpass
-import sys
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
 import click
 
-from moorage.app.machine.remembered_options import NAMES, as_arguments, remembered_options
+from moorage.app.machine.remembered_options import NAMES, as_arguments
 from moorage.cli import completers
 from moorage.cli.machine_data import choose_data
 from moorage.cli.options import allowed_networks_option, data_option, probe_interval_option
-from moorage.core.errors import InputError, StorageError
+from moorage.core.errors import InputError
 
 
 @click.command("up")
@@ -58,13 +56,22 @@ from moorage.core.errors import InputError, StorageError
     metavar="OPTION",
     help="Return a remembered option, such as metrics-bind, to its default. Repeatable.",
 )
+@click.option(
+    "--exact/--no-exact",
+    default=None,
+    show_default=False,
+    help="Use only the options of this command, or the remembered ones too.",
+)
 @click.option("--detach", "-d", is_flag=True, help="Run in the background, and return once the machine is ready.")
-@click.option("--print-unit", is_flag=True, help="Print a systemd unit that runs this command, and exit.")
+@click.option(
+    "--print-unit", is_flag=True, help="Print a systemd unit with the given and remembered options, and exit."
+)
 def command(
     data: str,
     forget: tuple[str, ...],
     no_private_networks: bool,
     no_publish: bool,
+    exact: bool | None,
     detach: bool,
     print_unit: bool,
     **values: Any,
@@ -75,7 +82,7 @@ def command(
     `kubeconfig: PATH`, printed once the server is ready. Ctrl-C or `moorage down` shuts down gracefully.
 
     The machine remembers its options in options.json in the data directory. An option that you give again replaces
-    all of its earlier values.
+    all of its earlier values. A printed unit lists every option and has --exact, so removing an option turns it off.
 
     With --detach, the log is up.log in the data directory, and a machine that is already running is left as it is.
 
@@ -84,8 +91,8 @@ def command(
     from moorage.app.machine.detach import start_detached
     from moorage.app.machine.prerequisites import warn_about_machine
     from moorage.app.machine.run import run_machine
-    from moorage.app.machine.systemd import unit
-    from moorage.cli.up_options import given_options, report_remembered, with_remembered
+    from moorage.app.machine.systemd import COMMAND, is_started_by_unit, unit
+    from moorage.cli.up_options import for_older_unit, given_options, options_to_print, with_remembered
 
     folder = choose_data(data, follow_kubeconfig=False)
     given = given_options(folder, values)
@@ -99,19 +106,18 @@ def command(
         if name in given:
             raise InputError(flag, f"contradicts --{name}", "Give only one of them")
 
-    # That process reads the remembered options itself, so a unit never brings back one that was forgotten since.
-    argv = [sys.executable, "-P", "-m", "moorage.cli", "up", f"--data={folder}"]
-    argv += [*as_arguments(given), *forgotten.values()]
-    replaced = {*given, *forgotten}
+    argv = [*COMMAND, f"--data={folder}"]
+    replaced = set(NAMES) if exact else {*given, *forgotten}
 
     if print_unit:
+        argv += ["--exact", *as_arguments(options_to_print(folder, given, replaced))]
         click.echo(unit(argv, getpass.getuser()), nl=False)
-        with suppress(StorageError):  # the unit may be for another user's directory
-            report_remembered(folder, remembered_options(folder, replaced))
     elif detach:
+        argv += ["--exact" if exact else "--no-exact", *as_arguments(given), *forgotten.values()]
         if status := start_detached(folder, argv, lambda line: click.echo(line, err=True)):
             raise click.exceptions.Exit(status)
         click.echo(f"kubeconfig: {folder / 'kubeconfig'}")
     else:
         warn_about_machine(folder)
-        run_machine(folder, partial(with_remembered, folder, given, replaced))
+        read_options = for_older_unit if exact is None and is_started_by_unit() else with_remembered
+        run_machine(folder, partial(read_options, folder, given, replaced))

@@ -11,12 +11,20 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from moorage.app.machine.remembered_options import RECORD, OptionValues, Remembered, as_arguments, remembered_options
+from moorage.app.machine.older_units import inheritable, inheritable_next
+from moorage.app.machine.remembered_options import (
+    NAMES,
+    RECORD,
+    OptionValues,
+    Remembered,
+    as_arguments,
+    remembered_options,
+)
 from moorage.app.machine.run import UpOptions, extra_images, nfs_mounts
 from moorage.app.operator import allowed_networks
 from moorage.cli.options import non_negative_seconds, positive_seconds
 from moorage.cli.output import print_note, print_warning
-from moorage.core.errors import InputError
+from moorage.core.errors import InputError, StorageError
 from moorage.node.network.publish import parse_publications
 
 
@@ -48,14 +56,46 @@ def with_remembered(data: Path, given: OptionValues, replaced: Collection[str]) 
         except (InputError, click.UsageError) as error:
             fix = f"To do without it, start with --forget {name}"
             raise InputError(f"--{name} in {data / RECORD}", str(error), fix) from None
-    report_remembered(data, remembered)
+    _report_remembered(data, remembered)
 
-    options = {name: values for name, values in (remembered.reused | given).items() if any(values)}
+    options = _in_effect(remembered, given)
     knows_ports = "publish" in (*replaced, *remembered.reused, *remembered.dropped)
     return replace(_parse(data, options), to_remember=options, names_earlier_ports=not knows_ports)
 
 
-def report_remembered(data: Path, remembered: Remembered) -> None:
+def for_older_unit(data: Path, given: OptionValues, replaced: Collection[str]) -> UpOptions:
+    """Build the options of a unit that lacks `--exact`."""
+    allowed = inheritable(data)
+    excluded = {*replaced, *(name for name in NAMES if name not in allowed)}
+    inherited = remembered_options(data, excluded)
+    options = with_remembered(data, given, excluded)
+
+    if left_out := shlex.join(as_arguments(remembered_options(data, {*replaced, *allowed}).reused)):
+        print_warning(f"these options of the previous start are off, because the unit lacks them: {left_out}")
+    if inherited.reused:
+        command = shlex.join(["moorage", "up", f"--data={data}", "--print-unit"])
+        print_warning(f"the unit does not show the reused options, and a restore drops some; replace it: {command}")
+
+    return replace(options, unit_inherits=inheritable_next(inherited, given))
+
+
+def options_to_print(data: Path, given: OptionValues, replaced: Collection[str]) -> OptionValues:
+    """Return every option that a start would use."""
+    try:
+        remembered = remembered_options(data, replaced)
+    except StorageError as error:  # the unit may be for another user's directory
+        print_warning(f"the unit has only the options of this command: {error}")
+        remembered = Remembered({}, {})
+
+    _report_remembered(data, remembered)
+    return _in_effect(remembered, given)
+
+
+def _in_effect(remembered: Remembered, given: OptionValues) -> OptionValues:
+    return {name: values for name, values in (remembered.reused | given).items() if any(values)}
+
+
+def _report_remembered(data: Path, remembered: Remembered) -> None:
     if reused := shlex.join(as_arguments(remembered.reused)):
         print_note(f"reusing {reused} from {data / RECORD}; --forget OPTION clears one")
     if dropped := shlex.join(as_arguments(remembered.dropped)):

@@ -37,8 +37,10 @@ class Remembered(NamedTuple):
 def remembered_options(data: Path, replaced: Collection[str] = ()) -> Remembered:
     """Return the options of the previous start, except the `replaced` ones, or raise StorageError."""
     found = Remembered({}, {})
-    files = (RECORD,) if "publish" in replaced else (RECORD, _OLD_RECORD)
+    if set(NAMES) <= set(replaced):  # a damaged record must not stop a start that needs none of it
+        return found
 
+    files = (RECORD,) if "publish" in replaced else (RECORD, _OLD_RECORD)
     for file in files:
         machine, options = _read(data / file)
         for name, values in options.items():

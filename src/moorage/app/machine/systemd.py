@@ -6,8 +6,10 @@ import contextlib
 import os
 import re
 import socket
+import sys
 from collections.abc import Sequence
 
+COMMAND = (sys.executable, "-P", "-m", "moorage.cli", "up")
 _UNIT = """\
 # Install as /etc/systemd/system/moorage.service. `moorage up OPTIONS --print-unit` prints it for your paths and options.
 [Unit]
@@ -20,6 +22,7 @@ After=network-online.target remote-fs.target
 Type=notify
 TimeoutStartSec=600
 User={user}
+# With --exact, an option that this line lacks has its default.
 ExecStart={command}
 Restart=on-failure
 RestartSec=5
@@ -40,6 +43,11 @@ WantedBy=multi-user.target
 
 def unit(argv: Sequence[str], user: str) -> str:
     return _UNIT.format(user=user, command=" ".join(map(_quote, argv)))
+
+
+def is_started_by_unit() -> bool:
+    """Whether systemd waits for this process, or it runs the command of a printed unit."""
+    return "NOTIFY_SOCKET" in os.environ or tuple(sys.orig_argv[1 : len(COMMAND)]) == COMMAND[1:]
 
 
 def notify_ready() -> None:
