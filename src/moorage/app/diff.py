@@ -10,6 +10,7 @@ import yaml
 from moorage.app.cluster import FIELD_MANAGER, SERVER_METADATA, desired_state, resource_of
 from moorage.app.projected import digest, rendered
 from moorage.app.systems import admissions_of
+from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, ResourceType, key_of
 from moorage.core.redaction import redacted_object
 from moorage.core.secret_data import as_stored
@@ -40,6 +41,10 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
     after: list[JsonObject] = []
 
     for manifest in found:
+        if masked := masked_fields(manifest.object):
+            refused.append(f"{manifest.file}: document {manifest.document}: {masked[0]}: {MASKED}")
+            continue
+
         resource = await resource_of(client, manifest.object["apiVersion"], manifest.kind)
         desired = desired_state(manifest.object, resource, namespace)
         from_server.clear()

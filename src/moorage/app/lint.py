@@ -7,12 +7,14 @@ from collections.abc import Iterator, Sequence
 from typing import Literal
 
 from moorage.app.systems import admissions_of
+from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, Key
 from moorage.core.redaction import REDACTED
 from moorage.core.spelling import correction
 from moorage.core.unfilled import unfilled
 from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests import gitops
+from moorage.runtime.manifests.definitions import Override, keep_last
 from moorage.runtime.manifests.files import Manifest, Note
 from moorage.runtime.manifests.offline import Finding, LintResult, kinds_in, lint, path_of
 from moorage.schema import FieldError
@@ -24,12 +26,11 @@ _PLAIN_METADATA = frozenset({"name", "namespace"})
 
 def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False) -> LintResult:
     """`prune` declares that `paths` is complete, so that objects found only in `old` would be deleted."""
-    notes: list[Note] = []
-    given = manifest_files.read(paths, notes)
-    stored = manifest_files.read(old, notes)
+    given, notes, overrides = manifest_files.load(paths)
+    stored = _read_old(old, notes)
     result = lint_manifests(given, [item.object for item in stored])
 
-    findings = list(result.findings)
+    findings = [*map(_overridden, overrides), *result.findings]
     kept = {(item.kind, item.key) for item in given}
     for item in stored:
         if (item.kind, item.key) in kept:
@@ -40,6 +41,17 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
             notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
 
     return result._replace(findings=tuple(findings), notes=tuple(notes))
+
+
+def _read_old(paths: Sequence[str], notes: list[Note]) -> list[Manifest]:
+    """A conflict among the old manifests must not fail the commit that resolves it."""
+    stored, overrides = keep_last(item for path in paths for item in manifest_files.read_path(path, notes))
+    notes += [Note(override.later.file, f"{override.label}: {override}") for override in overrides]
+    return stored
+
+
+def _overridden(override: Override) -> Finding:
+    return _finding(override.later, "warning", override.field, "Overridden", str(override))
 
 
 def _removal(item: Manifest) -> str:
@@ -58,8 +70,9 @@ def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> L
 
 def admit_files(paths: Sequence[str]) -> LintResult:
     """Like `lint_files`, without the warnings about the content of Secrets, which rendering finds itself."""
-    notes: list[Note] = []
-    return _admit(manifest_files.read(paths, notes), ())._replace(notes=tuple(notes))
+    given, notes, overrides = manifest_files.load(paths)
+    result = _admit(given, ())
+    return result._replace(findings=(*map(_overridden, overrides), *result.findings), notes=tuple(notes))
 
 
 def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
@@ -73,10 +86,8 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
     for item in given:
         is_ours = (item.object["apiVersion"], item.kind) in ours
         errors: Sequence[FieldError] = ()
-        if _is_redacted(item.object):
-            path = f"metadata.annotations[{REDACTED}]"
-            fix = "values were replaced by ***; get the object again with --show-secrets"
-            findings.append(_finding(item, "error", path, "Redacted", f"{path}: {fix}"))
+        if masked := _masked_errors(item):
+            findings += masked
             refused += is_ours
             continue
 
@@ -106,9 +117,14 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
     return result._replace(objects=result.objects + refused, findings=tuple(findings))
 
 
-def _is_redacted(obj: JsonObject) -> bool:
-    annotations = (obj.get("metadata") or {}).get("annotations")
-    return isinstance(annotations, dict) and REDACTED in annotations
+def _masked_errors(item: Manifest) -> list[Finding]:
+    annotations = (item.object.get("metadata") or {}).get("annotations")
+    if isinstance(annotations, dict) and REDACTED in annotations:
+        path = f"metadata.annotations[{REDACTED}]"
+        fix = "values were replaced by ***; get the object again with --show-secrets"
+        return [_finding(item, "error", path, "Redacted", f"{path}: {fix}")]
+
+    return [_finding(item, "error", path, "Redacted", f"{path}: {MASKED}") for path in masked_fields(item.object)]
 
 
 def _is_data(obj: JsonObject) -> bool:

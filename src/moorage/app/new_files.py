@@ -1,12 +1,14 @@
-"""Write generated manifests without replacing any file."""
+"""Write generated manifests without replacing any file or definition."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from moorage.core.errors import InputError
+from moorage.runtime.manifests.definitions import Manifest, keep_last
+from moorage.runtime.manifests.files import parsed, readable_in
 
 
 def create_files(out: Path, files: Mapping[str, str]) -> list[Path]:
@@ -15,6 +17,10 @@ def create_files(out: Path, files: Mapping[str, str]) -> list[Path]:
     for path in paths:
         if os.path.lexists(path):
             raise InputError(str(path), "already exists", "Remove it, or name another folder with --out")
+
+    existing = list(readable_in(out))
+    paths = {path: _without_conflicts(path, text, existing) for path, text in paths.items()}
+
     try:
         out.mkdir(parents=True, exist_ok=True)
         for path, text in paths.items():
@@ -24,3 +30,18 @@ def create_files(out: Path, files: Mapping[str, str]) -> list[Path]:
         where = str(error.filename or out)
         raise InputError(where, f"cannot be written: {error.strerror}", "Name another folder with --out") from error
     return [*paths]
+
+
+def _without_conflicts(path: Path, text: str, existing: Sequence[Manifest]) -> str:
+    """Leave out a leading Namespace that the folder defines differently. Raise InputError for any other object."""
+    for conflict in keep_last([*existing, *parsed(text, str(path))]).overrides:
+        new = conflict.later
+        if new.file != str(path):
+            continue
+
+        if new.kind != "Namespace" or new.document != 1:
+            fix = "Remove that definition, choose another --name, or name another folder with --out"
+            raise InputError(conflict.label, f"is already defined in {conflict.earlier.place}", fix)
+        text = text.partition("\n---\n")[2]
+
+    return text

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from moorage.app.apply_ownership import has_manifest
 from moorage.app.selection import Named, read
 from moorage.core.errors import InputError, RefusedError
+from moorage.core.masked_text import refuse_masked
 from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
@@ -33,6 +34,7 @@ def read_values(files: Sequence[str], literals: Sequence[str]) -> dict[str, str]
             raise InputError("Secret", "a key is not valid", "Use letters, digits, '-', '_' and '.', as in KEY=PATH")
         if key in data:
             raise InputError(f"key {key}", "is given twice", "Rename one with KEY=PATH")
+        refuse_masked({"kind": "Secret", "data": {key: value.decode(errors="replace")}})
         data[key] = base64.b64encode(value).decode()
     return data
 

@@ -28,6 +28,7 @@ def command(selection: Selection, pairs: tuple[str, ...], remove: tuple[str, ...
     Example:  moorage annotate PocketIDInstance/main -n pocket-id --set pocketid.internal/leave-objects=true
     """
     from moorage.app.triggers import annotate
+    from moorage.core.masked_text import refuse_masked
 
     if not (pairs or remove) or not all("=" in pair for pair in pairs):
         raise click.UsageError("Give --set KEY=VALUE or --remove KEY")
@@ -37,6 +38,8 @@ def command(selection: Selection, pairs: tuple[str, ...], remove: tuple[str, ...
     async def work(client: Client, where: str) -> None:
         client.observe_warnings(print_warning)
         named = await selection.one(client, where)
+        refuse_masked({"kind": named.resource.kind, "metadata": {"annotations": changes}})
+
         await annotate(client, named, await read(client, named), changes)
         click.echo(f"{named.label} annotated")
 

@@ -55,6 +55,9 @@ def command(
     Validates all documents first, and writes nothing if one is invalid. Uses server-side apply with kubectl's field
     manager and overrides conflicts, so you can use it on objects that kubectl created.
 
+    Subfolders are read, and hidden files are skipped. Two different definitions of one object under one path are
+    refused. A later path overrides an earlier one, with a warning.
+
     With --wait, it waits until the Moorage resources in the manifests, and others that use a changed Secret, are Ready
     and not failing. A rejected change or a failed image build ends the wait with status 1. A dry run does not wait.
 
@@ -68,11 +71,13 @@ def command(
     from moorage.cli.wait_loop import follow_change
 
     seconds = wait_seconds(timeout, wait=wait)
-    found = read_manifests((*filenames, *paths))
+    target = Target(kubeconfig, context, namespace)
+    found, skipped, _ = read_manifests((*filenames, *paths), target)
     if options.state:
         from moorage.app.state.declare import Request
 
-        change_cloud(options, Request(found, namespace or "default", prune=prune), dry_run=dry_run, current=current)
+        request = Request(found, namespace or "default", prune=prune, skipped=skipped)
+        change_cloud(options, request, dry_run=dry_run, current=current)
 
     async def work(client: Client, where: str) -> None:
         applied = []
@@ -90,7 +95,7 @@ def command(
             print_note("nothing to wait for, because no Moorage resource uses these objects")
 
     try:
-        with_client(Target(kubeconfig, context, namespace), work)
+        with_client(target, work)
     except InvalidManifestsError as error:
         for problem in error.problems:
             click.echo(printable(f"error: {problem}"), err=True)

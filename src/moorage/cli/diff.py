@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from moorage.app.cluster import Target, with_client
-from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
+from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import (
     Output,
     context_option,
@@ -43,15 +43,11 @@ def command(
     Example:  moorage diff manifests/
     """
     from moorage.app.diff import compare_manifests
-    from moorage.runtime.manifests import files as manifest_files
 
-    notes: list[manifest_files.Note] = []
-    found = manifest_files.read(all_paths(filenames, paths), notes)
-    for note in notes:
-        click.echo(printable(str(note)), err=True)
-    lines, refused, warnings = with_client(
-        Target(kubeconfig, context, namespace), lambda client, where: compare_manifests(client, where, found)
-    )
+    target = Target(kubeconfig, context, namespace)
+    found = read_manifests(all_paths(filenames, paths), target, allow_empty=True).manifests
+    lines, refused, warnings = with_client(target, lambda client, where: compare_manifests(client, where, found))
+
     for finding in warnings:
         click.echo(
             printable(f"{finding.kind} {finding.namespace}/{finding.name}: warning: {finding.message}"), err=True

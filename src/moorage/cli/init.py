@@ -95,7 +95,8 @@ def command(
 
     Includes the Secrets that the resource needs. Passwords that Moorage sets are generated. Credentials of other
     systems are `<REPLACE with ...>` placeholders, which `lint` and `apply` reject. No file is ever overwritten:
-    an existing one is kept, which is an error only if options ask for other content.
+    an existing one is kept, which is an error only if options ask for other content. An object that another file
+    in FOLDER defines is refused.
 
     A backend refers to the Keystone, ExternalKeystone or Cinder in FOLDER, if there is exactly one, and takes its
     namespace.

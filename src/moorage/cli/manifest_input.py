@@ -3,28 +3,34 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from moorage.cli import completers
+from moorage.cli.output import print_warning
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.runtime.manifests.files import Manifest
+    from moorage.app.cluster import Target
+    from moorage.runtime.manifests.files import Input
 
 _FILENAME: dict[str, Any] = {
     "multiple": True,
     "metavar": "PATH",
     "type": click.Path(readable=False),
-    "help": "A file, a directory, or - for standard input. Can be repeated.",
+    "help": "A file, a folder with its subfolders, or - for standard input. Can be repeated.",
 }
 filename_option = click.option("--filename", "-f", "filenames", **_FILENAME)
 long_filename_option = click.option("--filename", "filenames", **_FILENAME)
 """For `logs`, where -f means --follow."""
 optional_paths_argument = click.argument(
-    "paths", nargs=-1, help="Files, directories, or - for standard input.", shell_complete=completers.paths
+    "paths",
+    nargs=-1,
+    help="Files, folders with their subfolders, or - for standard input.",
+    shell_complete=completers.paths,
 )
 
 
@@ -35,16 +41,29 @@ def all_paths(filenames: tuple[str, ...], paths: tuple[str, ...]) -> tuple[str, 
     return (*filenames, *paths)
 
 
-def read_manifests(paths: Sequence[str]) -> list[Manifest]:
-    """Read the objects and report skipped files, or raise InputError if there is no object."""
+def read_manifests(paths: Sequence[str], target: Target, *, allow_empty: bool = False) -> Input:
+    """Read the objects and report those that are left out, or raise InputError if there is no object."""
     from moorage.runtime.manifests import files as manifest_files
 
     if not paths:
         raise click.UsageError("Name the manifests with -f PATH")
-    notes: list[manifest_files.Note] = []
-    found = manifest_files.read(paths, notes)
-    for note in notes:
+
+    found = manifest_files.load(paths, partial(_default_namespace, target))
+    for note in found.notes:
         click.echo(printable(str(note)), err=True)
-    if not found:
+    for override in found.overrides:
+        print_warning(f"{override.label}: {override}")
+
+    if not (found.manifests or allow_empty):
         raise InputError(", ".join(paths), "contains no object", "Name a file or folder with manifests")
     return found
+
+
+def _default_namespace(target: Target) -> str:
+    from moorage.kube.config import load_kubeconfig
+
+    if target.namespace:
+        return target.namespace
+    if click.get_current_context().params.get("state"):
+        return "default"
+    return load_kubeconfig(target.kubeconfig, target.context).namespace

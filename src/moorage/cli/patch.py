@@ -35,6 +35,7 @@ def command(selection: Selection, text: str, status: bool) -> None:
 
     Example:  moorage patch Cinder/cinder -n openstack -p '{"spec": {"volume": {"migrateTo": ["NFS"]}}}'
     """
+    from moorage.core.masked_text import refuse_masked
     from moorage.kube.errors import Invalid
 
     try:
@@ -47,6 +48,8 @@ def command(selection: Selection, text: str, status: bool) -> None:
     async def work(client: Client, where: str) -> None:
         client.observe_warnings(print_warning)
         named = await selection.one(client, where)
+        refuse_masked(patch | {"kind": named.resource.kind})
+
         before = await read(client, named)
         try:
             after = await client.patch(*named, patch, subresource="status" if status else "", strict=True)

@@ -87,7 +87,8 @@ def command(
 
     check_state_options("out", "prune")
     logs.configure_for_command()
-    manifests = read_manifests(all_paths(filenames, paths))
+    target = Target(kubeconfig, context, namespace if kubeconfig or context else namespace or "default")
+    manifests, skipped, _ = read_manifests(all_paths(filenames, paths), target)
     if not prune:
         refuse_other_systems(manifests)
 
@@ -108,10 +109,10 @@ def command(
             return await simulate(complete(resources), api.get, api.url, allowed)
 
         if state:
-            request = Request(manifests, namespace or "default", delete, prune)
+            request = Request(manifests, namespace or "default", delete, prune, skipped)
             report = asyncio.run(Session(state, out, cloud, request, allowed).plan(complete))
         elif kubeconfig or context:
-            report = with_client(Target(kubeconfig, context, namespace), work)
+            report = with_client(target, work)
         else:
             report = asyncio.run(work(None, namespace or "default"))
 

@@ -36,7 +36,9 @@ def selection_of(
         raise click.UsageError("Give either KIND and NAME, or -f PATH")
     if required and not filenames and name is None:
         raise click.MissingParameter(param_hint="'NAME'", param_type="argument")
-    return Selection(target, kind or "", name, read_manifests(filenames) if filenames else (), print_note)
+
+    manifests = read_manifests(filenames, target).manifests if filenames else ()
+    return Selection(target, kind or "", name, manifests, print_note)
 
 
 def _is_path(word: str) -> bool:

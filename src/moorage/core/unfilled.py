@@ -15,11 +15,18 @@ def placeholder(what: str) -> str:
 
 def unfilled(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
     """Yield the path and text of each value that is still a placeholder."""
-    if isinstance(value, str) and MARKER.fullmatch(value.strip()):
-        yield path, value.strip()
+    for field, text in texts_in(value, path):
+        if MARKER.fullmatch(text.strip()):
+            yield field, text.strip()
+
+
+def texts_in(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the path and text of each string in a JSON value."""
+    if isinstance(value, str):
+        yield path, value
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from unfilled(item, f"{path}[{index}]")
+            yield from texts_in(item, f"{path}[{index}]")
     elif isinstance(value, dict):
         for name, item in value.items():
-            yield from unfilled(item, f"{path}.{name}" if path else name)
+            yield from texts_in(item, f"{path}.{name}" if path else name)

@@ -8,10 +8,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal, NamedTuple, TypeAlias
 
+from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, ResourceType
 
 from .error_limit import limit_similar
-from .fielderror import ErrorType, FieldError
+from .fielderror import ErrorType, FieldError, forbidden
 from .kind import Kind
 from .validation_result import Verdict as Verdict
 
@@ -101,6 +102,8 @@ class Admission:
         if errors and review.old is not None:
             known = {error.identity for error in self._existing_errors(review._replace(object=review.old))}
             errors = [error for error in errors if error.type is ErrorType.INTERNAL or error.identity not in known]
+
+        errors = (*errors, *_newly_masked(review))
         return Verdict(tuple(limit_similar(errors)), tuple(limit_similar(dict.fromkeys(found.warnings))), found.kept)
 
     def _existing_errors(self, review: Review) -> tuple[FieldError, ...]:
@@ -127,3 +130,10 @@ class Admission:
     @property
     def _suffix(self) -> str:
         return f"{self.kind.group.replace('.', '-')}-{self.kind.version}-{self.kind.kind.lower()}"
+
+
+def _newly_masked(review: Review) -> list[FieldError]:
+    """This is no part of `validate`, because a resource that already has such text must keep being reconciled."""
+    paths = masked_fields({"spec": review.object.get("spec")})
+    stored = masked_fields(review.old) if paths and review.old else ()
+    return [forbidden(path, MASKED) for path in paths if path not in stored]

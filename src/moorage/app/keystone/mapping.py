@@ -37,7 +37,9 @@ class KeystoneMapping(NamedTuple):
 def load_rules(file: str, name: str | None) -> Any:
     """Return a KeystoneMapping, or the spec of the selected backend."""
     if file != "-" and Path(file).is_dir():
-        given = manifest_files.read([file])
+        given, notes, _ = manifest_files.load([file])
+        for note in notes:
+            click.echo(printable(str(note)), err=True)
     else:
         text = manifest_files.text_of(file)
         bare = _bare(text)

@@ -24,6 +24,7 @@ from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
 from moorage.runtime.manifests.files import Manifest
+from moorage.runtime.manifests.offline import Finding
 from moorage.runtime.reflector import version_of
 
 _TYPES: Final = {resource.kind: resource for resource in (EXTERNAL.resource, BACKEND.resource, SECRETS)}
@@ -77,6 +78,7 @@ async def load(
     manifests: Sequence[Manifest], url: str, client: Client | None, namespace: str, *, delete: bool
 ) -> Resources:
     """Combine the manifests with the stored resources, if there is a client. `url` is that of the planned cloud."""
+    ignored = ignored_manifests(manifests)
     manifests = usable_manifests(manifests, namespace)
     objects = await _stored(client, {item.key.namespace for item in manifests}) if client else {}
 
@@ -92,6 +94,7 @@ async def load(
         objects[BACKEND.kind, key] = terminating(objects[BACKEND.kind, key])
 
     resources = assemble(objects, declared, url, has_status=client is not None)
+    resources.warnings += ignored
     resources.warnings += _unapplied_policies(resources, manifests) if delete else _undeclared(resources)
     return resources
 
@@ -143,6 +146,22 @@ def usable_manifests(manifests: Iterable[Manifest], namespace: str) -> list[Mani
     ]
 
 
+def ignored_manifests(manifests: Iterable[Manifest]) -> list[str]:
+    """Warn about each Moorage resource that a plan does not cover. Raise InputError for a misspelt kind."""
+    others = [item for item in manifests if item.kind not in _TYPES]
+    for finding in lint_manifests(others, ()).findings:
+        if finding.rule == "UnknownKind":
+            raise _invalid(finding)
+
+    ours = {kind.kind for kind in KINDS}
+    why = "is left out, because this command covers only an ExternalKeystone and its backends"
+    return [f"{item.place}: {item.kind} {item.key.name} {why}" for item in others if item.kind in ours]
+
+
+def _invalid(error: Finding) -> InputError:
+    return InputError(f"{error.file}: {error.kind} {error.name}", error.message, "`moorage lint` lists all errors")
+
+
 async def _stored(client: Client, namespaces: Iterable[str]) -> Objects:
     objects: Objects = {}
     for namespace in namespaces:
@@ -155,7 +174,7 @@ async def _stored(client: Client, namespaces: Iterable[str]) -> Objects:
 def admit(manifests: Sequence[Manifest], stored: Sequence[JsonObject]) -> Objects:
     result = lint_manifests(manifests, stored)
     if error := next((finding for finding in result.findings if finding.severity == "error"), None):
-        raise InputError(f"{error.file}: {error.kind} {error.name}", error.message, "`moorage lint` lists all errors")
+        raise _invalid(error)
 
     objects = {(obj["kind"], key_of(obj)): obj for obj in (*result.admitted, *map(as_stored, result.others))}
     for item in manifests:

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from moorage.core import names
-from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, text_at
 from moorage.openstack.releases import major_of_tag
 from moorage.runtime.manifests import files as manifest_files
@@ -79,11 +77,10 @@ def find_parent(folder: Path | None, kinds: Sequence[str], namespace: str | None
 
 
 def _resources(folder: Path) -> Iterator[Parent]:
-    for file in (*folder.glob("*.y*ml"), *folder.glob("*.json")):
-        with suppress(InputError):  # a draft must not block a new file
-            for manifest in manifest_files.read([str(file)]):
-                if not names.dns1123_subdomain(manifest.key.name):
-                    yield _parent(manifest)
+    for file in (*folder.glob("[!.]*.y*ml"), *folder.glob("[!.]*.json")):
+        for manifest in manifest_files.readable_in(file):  # a draft must not block a new file
+            if not names.dns1123_subdomain(manifest.key.name):
+                yield _parent(manifest)
 
 
 def _parent(manifest: manifest_files.Manifest) -> Parent:

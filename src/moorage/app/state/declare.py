@@ -8,16 +8,26 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.plan.resources import Objects, Resources, admit, assemble, created, terminating, usable_manifests
+from moorage.app.plan.resources import (
+    Objects,
+    Resources,
+    admit,
+    assemble,
+    created,
+    ignored_manifests,
+    terminating,
+    usable_manifests,
+)
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, annotations_of, is_terminating, key_of
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
-from moorage.runtime.manifests.files import Manifest
+from moorage.runtime.manifests.files import Manifest, Note
 
 from .file import State
+from .pruning import check_prunable
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,12 +37,14 @@ class Request:
     Args:
         delete: delete the manifests' backends instead of applying them.
         prune: delete the state's backends that the manifests lack.
+        skipped: the input that is missing from `manifests`.
     """
 
     manifests: Sequence[Manifest]
     namespace: str
     delete: bool = False
     prune: bool = False
+    skipped: Sequence[Note] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +65,7 @@ class Declaration:
 def declare(request: Request, state: State, url: str, digest_key: str) -> Declaration:
     stored = [state.keystone, *state.backends] if state.keystone and (state.backends or request.delete) else []
     objects: Objects = {(obj["kind"], key_of(obj)): obj for obj in stored}
+    ignored = ignored_manifests(request.manifests)
     admitted = admit(usable_manifests(request.manifests, request.namespace), stored)
     requests = {name: dict(annotations) for name, annotations in state.requests.items()}
 
@@ -65,8 +78,10 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
 
     named = {key for kind, key in admitted if kind == BACKEND.kind and (kind, key) in objects}
     others = {key_of(obj) for obj in state.backends if not is_terminating(obj)} - named
-    for key in others if request.prune else ():
-        objects[BACKEND.kind, key] = terminating(objects[BACKEND.kind, key])
+    if request.prune and others:
+        check_prunable(others, request.manifests, request.skipped)
+        for key in others:
+            objects[BACKEND.kind, key] = terminating(objects[BACKEND.kind, key])
 
     deleted = {key for (_, key), obj in objects.items() if is_terminating(obj)}
     resources = assemble(objects, named | deleted, url, has_status=True)
@@ -74,6 +89,7 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
         resources,
         keystone=_with_identity(resources.keystone, state),
         secrets=_with_versions(resources, digest_key),
+        warnings=ignored,
     )
 
     if request.delete:

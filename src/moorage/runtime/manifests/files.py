@@ -2,57 +2,69 @@
 
 from __future__ import annotations
 
+import os
 import re
 import stat
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, decode, load_all
 from moorage.files import LARGE_FILE, FileTooLarge, read_failure, read_limited
 from moorage.runtime.manifests import gitops
+from moorage.runtime.manifests.definitions import Manifest as Manifest
+from moorage.runtime.manifests.definitions import Override, combine
+from moorage.runtime.manifests.folders import files_in
+from moorage.runtime.manifests.notes import Hidden, Unread
+from moorage.runtime.manifests.notes import Note as Note
 
-_SUFFIXES = (".yaml", ".yml", ".json")
 _RESOURCE_KEY = re.compile(r"\b(apiVersion|kind|metadata)\b", re.IGNORECASE)
 
 
-class Manifest(NamedTuple):
-    """An object with its file and its document number, which counts from 1."""
+class Input(NamedTuple):
+    """One definition of each object, the input that was left out, and the definitions that a later path replaced."""
 
-    file: str
-    document: int
-    object: JsonObject
-
-    @property
-    def kind(self) -> str:
-        return str(self.object["kind"])
-
-    @property
-    def key(self) -> Key:
-        meta = self.object.get("metadata") or {}
-        return Key(str(meta.get("namespace") or "default"), str(meta.get("name") or ""))
+    manifests: list[Manifest]
+    notes: list[Note]
+    overrides: list[Override]
 
 
-class Note(NamedTuple):
-    """Says why a file or document was left out."""
+def load(paths: Iterable[str], default_namespace: Callable[[], str] | None = None) -> Input:
+    """Read the resources. Hidden files, other files of a GitOps folder, and encrypted documents are left out."""
+    paths = list(paths)
+    notes: list[Note] = []
+    manifests, overrides = combine([list(read_path(path, notes)) for path in paths], default_namespace)
 
-    file: str
-    message: str
+    # A folder that one path leaves out may be another of the paths, and so may a hidden file.
+    named = {os.path.realpath(path) for path in paths}
+    notes = [note for note in notes if not (_is_read_if_named(note) and os.path.realpath(note.file) in named)]
+    return Input(manifests, notes, overrides)
 
-    def __str__(self) -> str:
-        return f"{self.file}: note: {self.message}"
+
+def _is_read_if_named(note: Note) -> bool:
+    return isinstance(note, Hidden) or os.path.isdir(note.file)
 
 
 def read(paths: Iterable[str], notes: list[Note] | None = None) -> list[Manifest]:
-    """Read the resources.
+    """Like `load`, for a caller that has no overrides to report."""
+    found = load(paths)
+    if notes is not None:
+        notes += found.notes
+    return found.manifests
 
-    Other files of a GitOps folder, and encrypted documents, are left out and added to `notes`.
-    """
-    notes = [] if notes is None else notes
-    return [manifest for path in paths for manifest in _read_path(path, notes)]
+
+def readable_in(path: Path) -> Iterator[Manifest]:
+    """Yield every definition in a file or folder, and ignore the files that cannot be read."""
+    with suppress(InputError):
+        files = files_in(path, []) if os.path.isdir(path) else [path]
+        fragments = gitops.kustomize_fragments(files)
+        for file in files:
+            with suppress(InputError):
+                yield from _read_file(file, fragments, [], folder=path)
 
 
 def text_of(path: str) -> str:
@@ -70,40 +82,40 @@ def text_of(path: str) -> str:
 
 def parsed(text: str, file: str) -> list[Manifest]:
     """Parse manifests from text. `file` names it in errors."""
-    return list(_manifests(_documents(text, file), file, []))
+    return combine([list(_manifests(_documents(text, file), file, []))]).manifests
 
 
-def _read_path(path: str, notes: list[Note]) -> Iterator[Manifest]:
+def read_path(path: str, notes: list[Note]) -> Iterator[Manifest]:
+    """Yield every definition under one path, including repeated ones."""
     where = Path(path)
-    in_folder = path != "-" and where.is_dir()
-    files = _files(where) if in_folder else [where]
+    folder = where if path != "-" and where.is_dir() else None
+    files = files_in(folder, notes) if folder else [where]
     if not files:
-        raise InputError(path, "the folder contains no *.yaml, *.yml or *.json", "Name a file or another folder")
+        fix = "Name a file or another folder. Hidden files are skipped"
+        raise InputError(path, "the folder contains no *.yaml, *.yml or *.json", fix)
 
     fragments = gitops.kustomize_fragments(files)
     for file in files:
-        name = str(file)
-        text = text_of(name)
-        why = gitops.tool_file(file, text, fragments)
-        if not why and in_folder and not _RESOURCE_KEY.search(text):
-            why = gitops.NO_RESOURCE
-
-        documents = [] if why else _documents(text, name)
-        if not why and (in_folder or gitops.is_values(file)) and not any(map(gitops.resembles_resource, documents)):
-            why = gitops.NO_RESOURCE
-
-        if why:
-            notes.append(Note(name, f"skipped: {why}"))
-        else:
-            yield from _manifests(documents, name, notes)
+        yield from _read_file(file, fragments, notes, folder=folder)
 
 
-def _files(folder: Path) -> list[Path]:
-    try:
-        return sorted(file for file in folder.rglob("*") if file.suffix.lower() in _SUFFIXES and file.is_file())
-    except OSError as error:
-        reason = (error.strerror or "cannot be read").lower()
-        raise InputError(str(error.filename or folder), reason, f"Name files or folders below {folder}") from error
+def _read_file(file: Path, fragments: set[Path], notes: list[Note], *, folder: Path | None) -> Iterator[Manifest]:
+    name = str(file)
+    text = text_of(name)
+    why = gitops.tool_file(file, text, fragments)
+    if not why and folder and not _RESOURCE_KEY.search(text):
+        why = gitops.NO_RESOURCE
+
+    documents = [] if why else _documents(text, name)
+    if not why and (folder or gitops.is_values(file)) and not any(map(gitops.resembles_resource, documents)):
+        why = gitops.NO_RESOURCE
+
+    if not why:
+        yield from _manifests(documents, name, notes)
+    elif file.resolve() not in fragments and gitops.may_declare_resources(file, text, folder):
+        notes.append(Unread(name, f"skipped: {why}"))
+    else:
+        notes.append(Note(name, f"skipped: {why}"))
 
 
 def _content(file: Path) -> bytes:
@@ -129,7 +141,8 @@ def _manifests(documents: Iterable[object], file: str, notes: list[Note]) -> Ite
             if gitops.is_encrypted(item):
                 what = "it" if gitops.is_ciphertext(manifest.kind) else f"{manifest.kind} {manifest.key}"
                 why = f"{what} is encrypted with SOPS and is left out; to include it, pass the output of `sops decrypt`"
-                notes.append(Note(file, f"document {number}: {why}"))
+                note = Note if manifest.kind in ("Secret", "ConfigMap") else Unread
+                notes.append(note(file, f"document {number}: {why}"))
             else:
                 yield manifest
 

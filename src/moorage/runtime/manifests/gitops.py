@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
@@ -44,8 +45,54 @@ def resembles_resource(document: object) -> bool:
     """Whether a document was meant as a resource, even if it is incomplete. Helm values may have one of these keys."""
     if isinstance(document, list):
         return any(map(resembles_resource, document))
+    return len(_resource_keys(document)) > 1
+
+
+def _resource_keys(document: object) -> set[str]:
     keys = {key.lower() for key in document} if isinstance(document, dict) else set()
-    return len(keys & {"apiversion", "kind", "metadata", "spec"}) > 1
+    return keys & {"apiversion", "kind", "metadata", "spec"}
+
+
+def may_declare_resources(file: Path, text: str, folder: Path | None) -> bool:
+    """Whether a skipped file may be a damaged, templated or encrypted manifest, or may include others."""
+    try:
+        documents = [document for document in load_all(text) if document is not None]
+    except Unreadable:
+        return True
+
+    if file.name in _KUSTOMIZATIONS:
+        return not all(_includes_only_from(folder, file, settings) for settings in documents)
+    return any(_may_be_resource(document, file) for document in documents)
+
+
+def _may_be_resource(document: object, file: Path) -> bool:
+    if not isinstance(document, dict | list):  # such as an Ansible vault, or a pointer of Git LFS
+        return True
+    if "moorageState" in document:  # the file of `apply --state`
+        return False
+    if has_key(document, "keystoneRef"):
+        return True
+    return not is_values(file) and ("sops" in document or bool(_resource_keys(document)))
+
+
+def _includes_only_from(folder: Path | None, file: Path, settings: object) -> bool:
+    """Whether all resources of a kustomization are in the folder that is being read."""
+    if folder is None or not isinstance(settings, dict) or settings.keys() & {"helmCharts", "generators"}:
+        return False
+
+    lists = [settings.get(field) or [] for field in ("resources", "bases", "components")]
+    if not all(isinstance(names, list) for names in lists):
+        return False
+
+    paths = [file.parent / str(name) for names in lists for name in names]
+    return all(os.path.exists(path) and path.resolve().is_relative_to(folder.resolve()) for path in paths)
+
+
+def has_key(value: object, key: str) -> bool:
+    """Whether a document has this key at any depth."""
+    if isinstance(value, dict):
+        return key in value or has_key(list(value.values()), key)
+    return isinstance(value, list) and any(has_key(item, key) for item in value)
 
 
 def kustomize_fragments(files: Iterable[Path]) -> set[Path]:

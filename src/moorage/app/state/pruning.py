@@ -1,0 +1,53 @@
+"""Refuse to prune a backend whose manifest may be among the input that was not understood."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from pathlib import Path
+
+from moorage.app.lint import lint_manifests
+from moorage.app.systems import KINDS
+from moorage.core.errors import InputError
+from moorage.core.meta import Key
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.runtime.manifests.files import Manifest, readable_in
+from moorage.runtime.manifests.gitops import has_key
+from moorage.runtime.manifests.notes import Hidden, Note, Unread
+
+
+def check_prunable(backends: Collection[Key], manifests: Sequence[Manifest], skipped: Sequence[Note]) -> None:
+    """Raise InputError unless it is certain that the input lacks these backends."""
+    doubts = [*_unclear_documents(manifests), *_skipped_input(skipped, backends)]
+    if not doubts:
+        return
+
+    names = ", ".join(map(str, sorted(backends)))
+    why = f"would delete {names}, which this input may still declare: {'; '.join(doubts)}"
+    raise InputError("--prune", why, "Correct or remove that input, name only the other files, or omit --prune")
+
+
+def _unclear_documents(manifests: Sequence[Manifest]) -> Iterator[str]:
+    """A backend with a wrong kind has fields that the kind lacks, or still refers to its Keystone."""
+    ours = {kind.kind for kind in KINDS}
+    others = [item for item in manifests if item.kind != BACKEND.kind]
+
+    for item in others:
+        is_known = item.kind in (*ours, "CustomResourceDefinition")
+        if not is_known and has_key(item.object, "keystoneRef"):
+            yield f"{item.place} has a keystoneRef, but its kind is {item.kind}"
+
+    unknown = [finding for finding in lint_manifests(others, ()).findings if finding.rule == "UnknownField"]
+    for finding in unknown[:1]:
+        yield f"{finding.file} (document {finding.document}) has {finding.path}, but its kind is {finding.kind}"
+
+
+def _skipped_input(skipped: Sequence[Note], backends: Collection[Key]) -> Iterator[str]:
+    names = {key.name for key in backends}
+
+    for note in skipped:
+        if isinstance(note, Unread):
+            yield f"{note.file} ({note.message})"
+        elif isinstance(note, Hidden):  # releases up to 0.5 applied hidden files
+            for item in readable_in(Path(note.file)):
+                if item.kind == BACKEND.kind and item.key.name in names:
+                    yield f"{item.file} is hidden"
