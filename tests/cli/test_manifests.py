@@ -48,10 +48,10 @@ def test_unreadable_text_is_named_by_file_line_and_column(tmp_path, text, place)
 def test_folder_that_vanishes_while_being_read_is_an_input_error(tmp_path, monkeypatch):
     """`moorage lint /` walks /proc, where folders disappear as processes exit."""
 
-    def vanishing(_path, _pattern):
+    def vanishing(_path):
         raise FileNotFoundError(2, "No such file or directory", "/proc/7224")
 
-    monkeypatch.setattr(Path, "rglob", vanishing)
+    monkeypatch.setattr(Path, "iterdir", vanishing)
     with pytest.raises(InputError, match="/proc/7224: no such file or directory"):
         read([str(tmp_path)])
 

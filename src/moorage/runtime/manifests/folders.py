@@ -24,7 +24,7 @@ def files_in(folder: Path, notes: list[Note]) -> list[Path]:
         for path in sorted(parent.iterdir()):
             try:
                 yield from visit(path)
-            except OSError as error:
+            except PermissionError as error:  # such as lost+found
                 notes.append(Unread(str(path), f"skipped: {read_failure(error)}"))
 
     def visit(path: Path) -> Iterator[Path]:
@@ -44,7 +44,8 @@ def files_in(folder: Path, notes: list[Note]) -> list[Path]:
     try:
         return list(walk(folder))
     except OSError as error:
-        raise InputError(str(folder), read_failure(error), "Check the path and its permissions") from error
+        reason = (error.strerror or "cannot be read").lower()
+        raise InputError(str(error.filename or folder), reason, f"Name files or folders below {folder}") from error
 
 
 def _hides_manifests(path: Path) -> bool:
