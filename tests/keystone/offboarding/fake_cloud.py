@@ -14,6 +14,9 @@ class FakeCloud(FakeKeystone):
         super().__init__()
         self.read_only = set()
         self.has_system_role = True
+        self.system_refusal = error(401)
+        self.records = []
+        """Directory users who logged in before they were deleted."""
 
     @property
     def writes(self):
@@ -90,6 +93,9 @@ class FakeCloud(FakeKeystone):
         parts = path.split("/")[1:]
         if parts[0] in ("users", "domains") and len(parts) == 2 and path not in self.objects:
             return error(404)
+        if path == "/users" and "domain_id" not in query:
+            status, page = super()._read(path, query)
+            return status, page | {"users": page["users"] + self.records}
         if parts[-1] == "OS-EC2":
             return super()._read("/credentials", {"user_id": parts[1]})
         if parts[-1] == "service-grants":
@@ -108,7 +114,7 @@ class FakeCloud(FakeKeystone):
     def _log_in(self, path, headers, body):
         [scope] = body["auth"]["scope"]
         if scope == "system" and not self.has_system_role:
-            return error(401)
+            return self.system_refusal
 
         endpoints = [{"interface": "public", "url": self.url}]
         token = {

@@ -1,6 +1,8 @@
 """`moorage keystone offboard` against a fake cloud: refusals, failures and interruptions."""
 
 import copy
+import hashlib
+import json
 import os
 import subprocess
 import sys
@@ -75,7 +77,7 @@ def test_disabled_federated_user_is_blocked_once(fake, offboard):
     user = fake.add_user("ann", "federated", enabled=False, options={"multi_factor_auth_rules": [["openid", "totp"]]})
 
     result = offboard("ann", "--yes")
-    assert result["undo"] == [f"openstack user set --enable --multi-factor-auth-rule=openid,totp {user}"]
+    assert result["undo"] == [f"openstack user set --multi-factor-auth-rule=openid,totp {user}"]
     assert fake.objects[f"/users/{user}"]["options"]["multi_factor_auth_rules"] == [["password"]]
 
     assert offboard("ann")["complete"]
@@ -245,3 +247,154 @@ def test_errors_escape_names(fake, run):
 def test_name_may_look_like_an_id(fake, offboard):
     user = fake.add_user("a" * 32, "federated")
     assert offboard("a" * 32, "--dry-run")["user"]["id"] == user
+
+
+def deleted_user(fake, trace):
+    """Return the ID and the domain of `ann`, who was deleted in a directory and left only `trace`."""
+    domain_id = fake.add_domain("corp")
+    if trace == "record":
+        fake.records.append({"id": "e" * 64, "name": "Ann", "domain_id": domain_id})
+        return "e" * 64, "corp"
+    if trace == "unmapped-id":
+        fake.add_ec2("ann", "key")
+        return "ann", "Default"
+
+    id = hashlib.sha256(f"{domain_id}userann".encode()).hexdigest()
+    fake.add_ec2(id, "key")
+    return id, "corp"
+
+
+@pytest.mark.parametrize("trace", ["record", "derived-id", "unmapped-id"])
+def test_deleted_user_is_found_and_makes_a_bare_name_ambiguous(fake, run, offboard, trace):
+    user, domain = deleted_user(fake, trace)
+    namesake = fake.add_user("ann", domain_id=fake.add_domain("other"))
+
+    done = run("ann", "--yes")
+    assert (done.returncode, fake.writes) == (2, [])
+    assert all(text in done.stderr for text in (user, domain, namesake, "other"))
+
+    result = offboard("ann", "--domain", domain, "--yes")
+    assert (result["user"]["id"], result["user"]["domainName"], result["warnings"]) == (user, domain, [])
+    assert fake.objects[f"/users/{namesake}"]["enabled"]
+
+
+@pytest.mark.parametrize("trace", ["record", "unmapped-id"])
+def test_deleted_user_of_another_domain_is_left_alone(fake, run, trace):
+    user, _ = deleted_user(fake, trace)
+    fake.add_access(user)
+
+    assert run(user, "--domain", fake.add_domain("other"), "--yes").returncode == 2
+    assert fake.writes == []
+
+
+def test_failed_search_for_a_deleted_user_refuses_a_bare_name(fake, run):
+    deleted_user(fake, "derived-id")
+    fake.add_user("ann")
+    fake.intercept = {"GET /credentials": error(503)}.get
+
+    assert (run("ann", "--yes").returncode, fake.writes) == (1, [])
+    assert run("ann", "--domain", "Default", "--yes").returncode == 0
+
+
+def test_bare_name_warns_and_the_plan_has_names(fake, run):
+    user = fake.add_user("ann", domain_id=fake.add_domain("corp"), email="ann@example.org")
+    fake.add("projects", "lab", name="Laboratory")
+    fake.add_trust(user, fake.add_user("robert"))
+
+    done = run("ann", "--dry-run")
+    assert done.returncode == 0
+    assert "--domain" in done.stderr
+    assert all(name in done.stdout for name in ("corp", "ann@example.org", "Laboratory", "robert"))
+    assert run(user, "--dry-run").stderr == ""
+
+
+@pytest.mark.parametrize(
+    ("name", "role", "project"),
+    [
+        ("nova", "service", "lab"),
+        ("nova", "implies-service", ""),
+        ("glance", "member", "services"),
+        ("heat_domain_admin", "member", "lab"),
+        ("admin", "admin", ""),
+    ],
+)
+def test_service_account_needs_the_option(fake, offboard, name, role, project):
+    fake.add("roles", "service-id", name="service")
+    fake.add("role_inferences", "1", prior_role={"id": "implies-service-id"}, implies=[{"id": "service-id"}])
+    fake.assign(fake.add_user("successor"), "admin")
+    user = fake.add_user(name)
+    fake.join(user, "robots")
+    fake.assign("robots", role, project, actor="group")
+
+    refused = offboard(user, "--yes", status=1)
+    assert "--allow-service-account" in refused["refusal"]
+    assert (refused["undo"], fake.writes) == ([], [])
+
+    allowed = offboard(user, "--yes", "--allow-service-account")
+    assert allowed["complete"]
+    assert allowed["warnings"]
+
+
+def test_unreadable_roles_may_be_those_of_a_service(fake, offboard):
+    fake.assign(fake.add_user("successor"), "admin")
+    user = fake.add_user("nova")
+    fake.intercept = {f"GET /users/{user}/groups": error(503)}.get
+
+    assert "--allow-service-account" in offboard(user, "--yes", status=1)["refusal"]
+    assert fake.writes == []
+
+
+def test_bootstrap_roles_under_another_name_warn(fake, offboard):
+    fake.assign(fake.add_user("successor"), "admin")
+    user = fake.add_user("root")
+    fake.assign(user, "admin")
+    fake.assign(user, "admin", "admin")
+
+    assert offboard(user, "--dry-run")["warnings"]
+
+
+@pytest.mark.parametrize("status", [500, 502, 0])
+def test_failed_exchange_falls_back_to_the_project_token(fake, offboard, status):
+    user = fake.add_user("ann")
+    fake.add_grant(user, "client", "heat")
+    fake.has_system_role = False
+    fake.system_refusal = error(status)
+
+    result = offboard(user, "--yes", status=1)
+    assert not result["user"]["canLogIn"]
+    assert gaps(result) == {("filtered", "grants")}
+
+
+def test_undo_names_the_cloud_and_only_this_runs_changes(fake, tmp_path):
+    user = fake.add_user("ann")
+    auth = {"auth_url": fake.url, "user_id": "admin", "password": fake.password, "project_id": "admin"}
+    clouds = tmp_path / "clouds.yaml"
+    clouds.write_text(json.dumps({"clouds": {"my lab": {"auth_type": "v3password", "auth": auth}}}))
+    offboard = partial(running.report, tmp_path, {"OS_CLIENT_CONFIG_FILE": str(clouds)}, "--os-cloud", "my lab")
+
+    assert offboard(user, "--yes")["undo"] == [f"openstack --os-cloud 'my lab' user set --enable {user}"]
+    assert offboard(user, "--yes")["undo"] == []
+
+
+def test_last_administrator_is_checked_again_after_the_prompt(fake, variables, tmp_path):
+    leaver = fake.add_user("ann")
+    successor = fake.add_user("bob")
+    for user in (leaver, successor):
+        fake.assign(user, "admin")
+
+    argv = [sys.executable, "-m", "moorage.cli", "keystone", "offboard", leaver]
+    options = {"env": environment(tmp_path, variables), "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    master, slave = os.openpty()
+
+    with (
+        os.fdopen(slave) as terminal,
+        subprocess.Popen(argv, stdin=terminal, text=True, **options) as process,
+        os.fdopen(master, "wb", buffering=0) as keyboard,
+    ):
+        assert "To undo:\n" in process.stdout  # the plan is complete, and was not refused
+        fake.objects[f"/users/{successor}"]["enabled"] = False
+        keyboard.write(b"y\n")
+        _, errors = process.communicate()
+
+    assert (process.returncode, fake.writes) == (1, [])
+    assert "is the last administrator" in errors

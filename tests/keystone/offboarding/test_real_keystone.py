@@ -47,11 +47,11 @@ class Site:
     def offboard(self, *args, status=0, caller=None):
         return report(self.folder, caller or self.admin, *args, status=status)
 
-    def undo(self, result):
+    def undo(self, result, variables=None):
         for command in result["undo"]:
             program, *args = shlex.split(command)
             argv = [glance.environment() / "bin" / program, *args]
-            subprocess.run(argv, env=environment(self.folder, self.admin), check=True)
+            subprocess.run(argv, env=environment(self.folder, variables or self.admin), check=True)
 
     def directory_user(self):
         """A member of a project, both directly and through a directory group."""
@@ -67,6 +67,14 @@ class Site:
         user.assign("member")
         cloud.call("PUT", f"/projects/{user.project_id}/groups/{group['id']}/roles/{cloud.roles['member']}")
         return user
+
+    def delete_entry(self, entry):
+        with self.directory.connection() as ldap:
+            assert ldap.delete(entry)
+
+    def add_entry(self, entry, password=PASSWORD):
+        with self.directory.connection() as ldap:
+            assert ldap.add(entry, "inetOrgPerson", {"sn": "x", "cn": "x", "userPassword": password})
 
     def disable_in_directory(self, user):
         with self.directory.connection() as ldap:
@@ -88,6 +96,11 @@ def site(request, tmp_path_factory):
         server = cloud.server
         domain_id = cloud.create("domain", name="corp")
         (server.domains / "keystone.corp.conf").write_text(CORP_DOMAIN_CONF.format(url=directory.url) + ENABLED_FLAG)
+
+        cloud.create("domain", name="stable")
+        by_uuid = CORP_DOMAIN_CONF.replace("user_id_attribute = uid", "user_id_attribute = entryUUID")
+        by_uuid = by_uuid.replace("ou=people", "ou=empty")
+        (server.domains / "keystone.stable.conf").write_text(by_uuid.format(url=directory.url))
         server.reload()
         yield Site(cloud, directory, domain_id, request.param, folder)
 
@@ -123,6 +136,9 @@ def test_directory_user_is_finished_in_the_directory(site):
     site.disable_in_directory(user)
     assert site.offboard(user.id, "--yes")["complete"]
     assert logins.working() == ({"token"} if site.release == 25 else set())
+
+    site.delete_entry(dn(user.name))
+    assert site.offboard(user.name, "--domain", "corp", "--yes")["user"]["id"] == user.id
 
 
 @pytest.mark.acceptance
@@ -296,3 +312,91 @@ def test_limited_caller_does_not_succeed(site, role, on, scope):
         site.cloud.user("member").id, "--yes", caller=login(site.cloud, caller.name, scope), status=1
     )
     assert result["notSeen"] or result["failures"]
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("cache", ["warm", "empty"])
+def test_deleted_leaver_is_offboarded_and_their_namesake_is_not(site, cache):
+    user = site.directory_user()
+    user.unassign("member")
+    logins = Logins(user)
+    namesake = site.cloud.user("member", name=user.name)
+    assert logins.working() >= CREDENTIALS
+
+    site.delete_entry(dn(user.name))
+    if cache == "empty":
+        site.cloud.server.reload()
+
+    assert run(site.folder, site.admin, user.name, "--yes").returncode == 2
+    assert site.offboard(user.name, "--domain", "corp", "--yes")["user"]["id"] == user.id
+    assert run(site.folder, site.admin, user.name, "--yes").returncode == 2
+    assert logs_in(site.cloud, "password", password(namesake))
+
+    site.add_entry(dn(user.name), "another")
+    assert logins.working() <= {"token"}
+
+
+@pytest.mark.acceptance
+def test_deleted_leaver_is_found_when_the_id_is_not_the_name(site):
+    cloud = site.cloud
+    entry = f"uid=Robin,ou=empty,{CORP}"
+    site.add_entry(entry)
+    [domain] = cloud.call("GET", "/domains?name=stable")["domains"]
+    [found] = cloud.call("GET", f"/users?domain_id={domain['id']}&name=Robin")["users"]
+    user = User(cloud, found["id"], "Robin", domain["id"], cloud.create("project"))
+    user.assign("member")
+    user.application_credential()
+
+    site.delete_entry(entry)
+    cloud.server.reload()
+    assert site.offboard(user.id, "--dry-run")["user"]["domainName"] == "stable"
+
+    site.offboard("robin", "--domain", "stable", "--yes")
+    assert cloud.call("GET", f"/users/{user.id}/application_credentials")["application_credentials"] == []
+
+
+@pytest.mark.acceptance
+def test_service_account_keeps_working_unless_asked(site):
+    robot = site.cloud.user("service")
+    site.offboard(robot.id, "--yes", status=1)
+    assert logs_in(site.cloud, "password", password(robot))
+
+    auth = {"auth_url": site.cloud.url, "username": "admin", "password": PASSWORD, "project_name": "admin"}
+    clouds = site.folder / "lab.yaml"
+    clouds.write_text(json.dumps({"clouds": {"lab": {"auth": auth, "default_domain": "default"}}}))
+    variables = {"OS_CLIENT_CONFIG_FILE": str(clouds)}
+
+    result = site.offboard(robot.id, "--yes", "--allow-service-account", "--os-cloud", "lab", caller=variables)
+    assert not logs_in(site.cloud, "password", password(robot))
+
+    site.undo(result, variables)
+    assert logs_in(site.cloud, "password", password(robot))
+
+
+@pytest.mark.acceptance
+def test_federated_administrator_offboards(site, request):
+    cloud = site.cloud
+    admin = FederatedUser(cloud)
+    request.addfinalizer(
+        lambda: cloud.update("user", admin.id, enabled=False)
+    )  # or they succeed `admin` in other tests
+    admin.assign("admin")
+    admin.assign("admin", on="system")
+    token = admin.sign_on(admin.group_id)
+    caller = {"OS_AUTH_URL": cloud.url, "OS_AUTH_TYPE": "v3token", "OS_TOKEN": token, "OS_PROJECT_ID": admin.project_id}
+
+    local = Logins(cloud.user("member"))
+    site.offboard(local.user.name, "--yes", caller=caller)
+    assert local.working() == set()
+
+    refused = site.offboard("admin", "--domain", "Default", "--dry-run", caller=caller, status=1)
+    assert "--allow-service-account" in refused["refusal"]
+
+    deleted = Logins(site.directory_user())
+    site.delete_entry(dn(deleted.user.name))
+    cloud.server.reload()
+    result = site.offboard(deleted.user.name, "--domain", "corp", "--yes", caller=caller, status=1)
+    assert {gap["id"] for gap in result["notSeen"]} == {"filtered"}
+
+    site.add_entry(dn(deleted.user.name), "another")
+    assert deleted.working() <= {"token"}

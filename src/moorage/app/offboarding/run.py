@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 
@@ -10,16 +11,19 @@ from keystoneauth1 import exceptions
 from keystoneauth1.identity.v3 import Token
 from openstack.config.cloud_region import CloudRegion
 
+from moorage.core.errors import RefusedError
 from moorage.delegation.admin.cloud import SERVICE_TYPE, Cloud
 from moorage.keystone.audit.api import Api
-from moorage.keystone.offboarding.accounts import find_account, read_account, unknown_user
+from moorage.keystone.offboarding.accounts import read_account
 from moorage.keystone.offboarding.credentials import read_credentials
 from moorage.keystone.offboarding.decide import Action, action_for, deletions, disabling_patch
-from moorage.keystone.offboarding.guards import refusal
+from moorage.keystone.offboarding.guards import refusal, service_use
 from moorage.keystone.offboarding.model import Access, Account, Dependent, Inventory, Kind, Source
 from moorage.keystone.offboarding.reader import Reader, recording
 from moorage.keystone.offboarding.report import Report
 from moorage.keystone.offboarding.roles import read_roles
+from moorage.keystone.offboarding.search import Search, unknown_user
+from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles, is_bootstrap_account
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden, NotFound
 from moorage.openstack.identity.requests import quoted
@@ -30,7 +34,16 @@ from . import delegated
 class Offboarding:
     """Grants need system scope, and stacks and OAuth1 tokens need project scope, so it uses both where it can."""
 
-    def __init__(self, region: CloudRegion, delegation_endpoint: str | None = None) -> None:
+    def __init__(
+        self,
+        region: CloudRegion,
+        delegation_endpoint: str | None = None,
+        *,
+        os_cloud: str | None = None,
+        allow_service_account: bool = False,
+    ) -> None:
+        self._os_cloud = os_cloud
+        self._allow_service_account = allow_service_account
         self._region = region
         self._delegation_endpoint = delegation_endpoint
         self._project_api = Api(region)
@@ -41,26 +54,37 @@ class Offboarding:
         self._delegation = Cloud(system, delegation_endpoint)
 
     def plan(self, user: str, domain: str | None) -> Report:
-        account = find_account(self._api, user, domain)
+        search = Search(self._api, self._project_api, domain)
+        account = search.find(user)
+
         reader = Reader(self._api)
         has_delegation = bool(self._delegation_endpoint) or self._has_service(reader, SERVICE_TYPE)
 
         inventory = self._read(reader, account, has_delegation)
-        if account.source is Source.MISSING and not inventory.access:
-            raise unknown_user(user, inventory.gaps)
+        if not account.is_known and not inventory.access:
+            raise unknown_user(user, [*search.gaps, *inventory.gaps])
 
         dependents = [*self._stacks(reader, inventory), *delegated.workloads(inventory)]
-        return Report(self._api.url, inventory, dependents, has_delegation, refusal(self._api, account))
+        return Report(
+            self._api.url,
+            inventory,
+            dependents,
+            has_delegation,
+            self._refusal(account),
+            domain_name=reader.name("domain", account.domain_id),
+            warnings=[*search.warnings(user, account), *self._service_warnings(inventory)],
+            os_cloud=self._os_cloud,
+        )
 
     def apply(self, plan: Report) -> Report:
         """Delete only what the plan showed. Access that appeared since then is reported as active."""
         # Another administrator may have been removed while the prompt was waiting.
         account = plan.before.account
-        if refused := plan.refusal or refusal(self._api, account):
+        if refused := plan.refusal or self._refusal(account):
             raise refused
 
         failures: list[Gap] = []
-        if account.can_log_in:
+        if account.can_log_in or account.is_cached:
             with recording(failures, account.label):
                 account = self._disable(account)
 
@@ -73,6 +97,16 @@ class Offboarding:
         with recording(reader.gaps, account.label):
             account = read_account(self._api, account.id)
         return replace(plan, after=self._read(reader, account, plan.has_delegation), failures=failures)
+
+    def _refusal(self, account: Account) -> RefusedError | None:
+        return refusal(self._api, account, allow_service_account=self._allow_service_account)
+
+    def _service_warnings(self, inventory: Inventory) -> Iterator[str]:
+        account = inventory.account
+        if self._allow_service_account and (why := service_use(self._api, account)):
+            yield f"{account.label} {why}"
+        elif has_bootstrap_roles(account, inventory.access) and not is_bootstrap_account(account):
+            yield f"{account.label} has the roles of a bootstrap administrator. Check that no tool logs in with it"
 
     def _has_service(self, reader: Reader, type: str) -> bool:
         """A token's catalog is no proof of absence, because it depends on the scope."""
@@ -110,8 +144,8 @@ class Offboarding:
         """
         try:
             self._api.call("PATCH", f"/users/{quoted(account.id)}", body={"user": disabling_patch(account)})
-        except Forbidden:
-            if account.source is not Source.DIRECTORY:
+        except (Forbidden, NotFound):
+            if account.source not in (Source.DIRECTORY, Source.MISSING):
                 raise
         return read_account(self._api, account.id)
 
@@ -132,7 +166,8 @@ def _with_system_scope(region: CloudRegion, api: Api) -> CloudRegion | None:
     session.auth = Token(api.url, str(api.access.auth_token), system_scope="all")
     try:
         token = session.auth.get_access(session)
-    except (exceptions.Unauthorized, exceptions.Forbidden):
+    except exceptions.ClientException:
+        # Keystone responds to a federated token with a server error. Each list that needs this scope reports a gap.
         return None
 
     if not _is_admin(token.role_names):

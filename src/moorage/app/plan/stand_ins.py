@@ -9,7 +9,6 @@ from datetime import UTC, datetime
 
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret_data import as_stored
-from moorage.keystone.backend.adoption.changes import public_user_id
 from moorage.keystone.backend.render_inputs import STAND_IN
 from moorage.keystone.backend.saml.variant import pair_secret
 from moorage.keystone.backend.state import BackendState
@@ -17,6 +16,7 @@ from moorage.keystone.key_pair import CERTIFICATE, KEY, generate_pair
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.openstack.identity.client import Identity, IdentityError
+from moorage.openstack.identity.directory import public_user_id
 
 from .resources import Resources, created
 

@@ -8,22 +8,33 @@ import click
 
 from moorage.cli.confirmation import confirm
 from moorage.cli.options import Output, os_cloud_option, output_option
+from moorage.cli.output import print_warning
 
 
 @click.command("offboard", short_help="List and revoke all access of one user of any Keystone.")
 @click.argument("user")
-@click.option("--domain", help="Name or ID of the user's domain. Default: search every domain.")
+@click.option("--domain", help="Name or ID of the user's domain. Without it, every domain is searched, with a warning.")
 @os_cloud_option
 @click.option(
     "--endpoint",
     envvar="OS_DELEGATION_ENDPOINT",
     help="URL of the delegation service. Default: OS_DELEGATION_ENDPOINT or the catalog.",
 )
+@click.option(
+    "--allow-service-account", is_flag=True, help="Offboard a service account or the bootstrap administrator."
+)
 @click.option("--dry-run", is_flag=True, help="List the access, and change nothing.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @output_option
 def command(
-    user: str, domain: str | None, os_cloud: str | None, endpoint: str | None, dry_run: bool, yes: bool, output: Output
+    user: str,
+    domain: str | None,
+    os_cloud: str | None,
+    endpoint: str | None,
+    allow_service_account: bool,
+    dry_run: bool,
+    yes: bool,
+    output: Output,
 ) -> None:
     """List and revoke all access of one user of any Keystone.
 
@@ -39,12 +50,14 @@ def command(
 
     as_json = output is Output.json
     with open_cloud(os_cloud) as region:
-        offboarding = Offboarding(region, endpoint)
+        offboarding = Offboarding(region, endpoint, os_cloud=os_cloud, allow_service_account=allow_service_account)
         report = offboarding.plan(user, domain)
 
         # The plan is the only record of what an interrupted run deleted, so it is printed with JSON output too.
         if not (as_json and dry_run):
             click.echo(report.plan_text(), err=as_json)
+        for warning in report.warnings:
+            print_warning(warning)
 
         if not (dry_run or report.refusal):
             if has_changes(report.before) and not yes:

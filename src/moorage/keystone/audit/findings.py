@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from moorage.keystone.backend.federation import reusable_names
 from moorage.openstack.audit.findings import Kind, Repair
 
-_OFFBOARD: Final = "If the user has left, run `moorage keystone offboard USER`"
+_OFFBOARD: Final = "If the user has left, run `moorage keystone offboard USER --domain DOMAIN`"
 _WITHOUT_RULE: Final = (
     "No current rule grants the role, so an earlier rule or an administrator did. Run the command, and grant the role"
     f" through a group if it is still needed. {_OFFBOARD}"

@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from .decide import PASSWORD_RULES, deletions
+from .decide import deletions
 from .model import Account, Inventory, Source
 
 
@@ -27,6 +27,8 @@ def remainders(before: Account, after: Account, has_delegation: bool) -> Iterato
     expiry = "they expire ([token] expiration, 1 hour by default)"
     if after.source is Source.DIRECTORY:
         yield Remainder("tokens", "tokens that were already issued", expiry)
+    elif after.source is Source.MISSING:
+        yield Remainder("tokens", "tokens that were already issued, if a new entry gets the same ID", expiry)
     elif after.source is Source.FEDERATED and not before.enabled:
         yield Remainder("tokens", "tokens from any sign-on while the account was only disabled", expiry)
 
@@ -50,19 +52,22 @@ def remainders(before: Account, after: Account, has_delegation: bool) -> Iterato
     yield Remainder("shared-secrets", "SSH keys on servers, webhook URLs and shared passwords", "you replace them")
 
 
-def undo_commands(before: Inventory) -> list[str]:
+def undo_commands(before: Inventory, os_cloud: str | None) -> list[str]:
+    """Undo only what this run changes, so a user who was already disabled stays disabled."""
     commands = [access.undo for access in deletions(before) if access.undo]
-    if before.account.source in (Source.LOCAL, Source.FEDERATED):
-        options = _restore_rules(before.account)
-        commands.append(shlex.join(["openstack", "user", "set", "--enable", *options, before.account.id]))
-    return commands
+
+    account = before.account
+    if account.can_log_in and account.source in (Source.LOCAL, Source.FEDERATED):
+        enable = ["--enable"] if account.enabled else []
+        commands.append(shlex.join(["user", "set", *enable, *_restore_rules(account), account.id]))
+
+    program = shlex.join(["openstack", "--os-cloud", os_cloud]) if os_cloud else "openstack"
+    return [f"{program} {command}" for command in commands]
 
 
 def _restore_rules(account: Account) -> list[str]:
     if account.source is not Source.FEDERATED:
         return []
-
-    set_by_earlier_run = account.mfa_rules == PASSWORD_RULES and not account.enabled
-    if set_by_earlier_run or not account.mfa_rules:
+    if not account.mfa_rules:
         return ["--disable-multi-factor-auth"]
     return [f"--multi-factor-auth-rule={','.join(rule)}" for rule in account.mfa_rules]

@@ -20,7 +20,7 @@ def read_credentials(reader: Reader, account: Account, project_api: Api) -> list
     received = list(_trusts(reader, account, Kind.RECEIVED_TRUST))
     return [
         *_application_credentials(reader, account),
-        *(_ec2(Kind.EC2_CREDENTIAL, item) for item in _list_ec2(reader, account)),
+        *(_ec2(reader, Kind.EC2_CREDENTIAL, item) for item in _list_ec2(reader, account)),
         *_ec2_through_trusts(reader, account, received),
         *_oauth1_tokens(reader, account, project_api),
         *_trusts(reader, account, Kind.TRUST),
@@ -46,7 +46,7 @@ def _application_credentials(reader: Reader, account: Account) -> Iterator[Acces
         yield Access(
             Kind.APPLICATION_CREDENTIAL,
             item["id"],
-            f"{item['name']} ({item['id']}) with {', '.join(roles)} on project {item['project_id']}",
+            f"{item['name']} ({item['id']}) with {', '.join(roles)} on {reader.label('project', item['project_id'])}",
             {"name": item["name"], "projectId": item["project_id"], "roles": roles},
             item.get("expires_at"),
             f"{path}/{quoted(item['id'])}",
@@ -67,9 +67,9 @@ def _list_ec2(reader: Reader, owner: Account) -> list[JsonObject]:
     ]
 
 
-def _ec2(kind: Kind, item: JsonObject) -> Access:
+def _ec2(reader: Reader, kind: Kind, item: JsonObject) -> Access:
     details = {"projectId": item["project_id"], "userId": item["user_id"], "trustId": item.get("trust_id")}
-    description = f"{item['id']} on project {item['project_id']}"
+    description = f"{item['id']} on {reader.label('project', item['project_id'])}"
     if item.get("trust_id"):
         description += f", created through trust {item['trust_id']}"
     return Access(kind, item["id"], description, details, path=f"/credentials/{quoted(item['id'])}")
@@ -81,7 +81,9 @@ def _ec2_through_trusts(reader: Reader, account: Account, received: list[Access]
     for trustor_id in sorted(set(trustors.values()) - {account.id}):
         with recording(reader.gaps, f"trustor {trustor_id}"):
             owned = _list_ec2(reader, read_account(reader.api, trustor_id))
-            yield from (_ec2(Kind.TRUST_EC2_CREDENTIAL, item) for item in owned if item.get("trust_id") in trustors)
+            yield from (
+                _ec2(reader, Kind.TRUST_EC2_CREDENTIAL, item) for item in owned if item.get("trust_id") in trustors
+            )
 
 
 def _oauth1_tokens(reader: Reader, account: Account, project_api: Api) -> Iterator[Access]:
@@ -97,7 +99,7 @@ def _oauth1_tokens(reader: Reader, account: Account, project_api: Api) -> Iterat
         yield Access(
             Kind.OAUTH1,
             item["id"],
-            f"{item['id']} for consumer {item['consumer_id']} on project {item['project_id']}",
+            f"{item['id']} for consumer {item['consumer_id']} on {reader.label('project', item['project_id'])}",
             {"consumerId": item["consumer_id"], "projectId": item["project_id"]},
             item.get("expires_at"),
             f"{path}/{quoted(item['id'])}",
@@ -110,8 +112,12 @@ def _trusts(reader: Reader, account: Account, kind: Kind) -> Iterator[Access]:
         if has_expired(item) or item.get("remaining_uses") == 0:  # still listed, but neither usable nor deletable
             continue
 
-        other = f"to user {item['trustee_user_id']}" if kind is Kind.TRUST else f"from user {item['trustor_user_id']}"
-        place = f"on project {item['project_id']}" if item.get("project_id") else "without a project"
+        if kind is Kind.TRUST:
+            other = f"to {reader.label('user', item['trustee_user_id'])}"
+        else:
+            other = f"from {reader.label('user', item['trustor_user_id'])}"
+
+        place = f"on {reader.label('project', item['project_id'])}" if item.get("project_id") else "without a project"
         details = {
             "trustorId": item["trustor_user_id"],
             "trusteeId": item["trustee_user_id"],

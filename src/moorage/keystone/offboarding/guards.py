@@ -1,28 +1,53 @@
-"""Refuse to offboard the caller or the last administrator."""
+"""Refuse to offboard the caller, the last administrator or a service account."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from moorage.core.errors import RefusedError
+from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
 from moorage.keystone.audit.api import Api
 from moorage.keystone.audit.snapshot import is_admin_role
 from moorage.openstack.identity.requests import member, quoted
 
 from .accounts import read_account
-from .model import Access, Account
+from .model import Account, Source
 from .reader import Reader, recording
 from .roles import read_roles, scope_of
+from .service_accounts import is_bootstrap_account, service_evidence
 
 _SCOPES: Final = ("system", "project", "domain")
 """An administrator is replaced only by one whose scope is the same, or earlier in this list."""
-_SERVICE_PROJECTS: Final = ("service", "services")
 _MAX_CANDIDATES: Final = 50
 
 
-def refusal(api: Api, account: Account) -> RefusedError | None:
-    return _own_account(api, account) or _last_administrator(api, account)
+def refusal(api: Api, account: Account, *, allow_service_account: bool) -> RefusedError | None:
+    if refused := _own_account(api, account) or _last_administrator(api, account):
+        return refused
+
+    if not allow_service_account and (why := service_use(api, account)):
+        fix = "Check that no service logs in with it, and then pass --allow-service-account"
+        return RefusedError(account.label, why, fix)
+    return None
+
+
+def service_use(api: Api, account: Account) -> str:
+    """Return why offboarding this account may stop a service, or nothing."""
+    # A missing account counts, because a wrong filter may only hide it and its access would be deleted.
+    if not account.can_log_in and account.source is not Source.MISSING:
+        return ""
+    if is_bootstrap_account(account):
+        return "is the bootstrap administrator, as whom Moorage and other deployment tools log in"
+
+    reader = Reader(api)
+    if evidence := service_evidence(account, read_roles(reader, account), _service_role_ids(api)):
+        return printable(f"is a service account, because {evidence}")
+    if reader.gaps:
+        gap = reader.gaps[0]
+        return printable(f"may be a service account, because the {gap.object} could not be read ({gap.reason})")
+    return ""
 
 
 def _own_account(api: Api, account: Account) -> RefusedError | None:
@@ -38,7 +63,7 @@ def _last_administrator(api: Api, account: Account) -> RefusedError | None:
         return None
 
     reader = Reader(api)
-    role_ids = _admin_role_ids(reader)
+    role_ids = _role_ids(reader, is_admin_role)
     held = {role.details["scope"] for role in read_roles(reader, account) if role.details["roleId"] in role_ids}
     if reader.gaps:  # the roles that could not be read may include any
         held.add("system")
@@ -58,9 +83,13 @@ def _last_administrator(api: Api, account: Account) -> RefusedError | None:
     return RefusedError(account.label, why, "Give another person that role, and let them run this command")
 
 
-def _admin_role_ids(reader: Reader) -> set[str]:
-    """The admin role, and every role that implies it."""
-    ids = {role["id"] for role in reader.items("roles", "/roles") if is_admin_role(role)}
+def _service_role_ids(api: Api) -> set[str]:
+    return _role_ids(Reader(api), lambda role: role["name"].lower() == "service")
+
+
+def _role_ids(reader: Reader, matches: Callable[[JsonObject], bool]) -> set[str]:
+    """The matching role, and every role that implies it."""
+    ids = {role["id"] for role in reader.items("roles", "/roles") if matches(role)}
     rules = reader.items("implied roles", "/role_inferences")
     implied = {rule["prior_role"]["id"]: {role["id"] for role in rule["implies"]} for rule in rules}
 
@@ -105,18 +134,11 @@ def _can_administer(reader: Reader, account: Account, role_ids: set[str], scopes
         return False
 
     roles = read_roles(reader, account)
-    if _is_service_account(roles):
+    if service_evidence(account, roles, _service_role_ids(reader.api)):
         return False
 
     held = [(role.details["scope"], role.details["scopeId"]) for role in roles if role.details["roleId"] in role_ids]
     return any(scope in scopes and _is_enabled(reader.api, scope, id) for scope, id in held)
-
-
-def _is_service_account(roles: list[Access]) -> bool:
-    """Keystone has no such flag, so this follows the conventions of the deployment tools."""
-    projects = {role.details["scopeName"] for role in roles if role.details["scope"] == "project"}
-    only_service_projects = bool(projects) and projects.issubset(_SERVICE_PROJECTS)
-    return only_service_projects or any(role.details["roleName"] == "service" for role in roles)
 
 
 def _is_enabled(api: Api, scope: str, id: str) -> bool:

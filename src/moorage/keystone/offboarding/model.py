@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.openstack.audit.findings import Gap
+
+DEFAULT_DOMAIN_ID: Final = "default"
 
 
 class Source(StrEnum):
@@ -42,6 +44,17 @@ class Account:
     enabled: bool = False
     mfa_rules: tuple[tuple[str, ...], ...] = ()
     """The multi-factor rules in effect. A login must use every method of one of them."""
+    email: str = ""
+    is_cached: bool = False
+    """Whether a missing user is still in Keystone's cache, which keeps their credentials and tokens working."""
+
+    def is_named(self, name: str) -> bool:
+        return self.name.casefold() == name.casefold()
+
+    @property
+    def is_known(self) -> bool:
+        """Whether more than an ID shows that this user exists, or once did."""
+        return self.source is not Source.MISSING or bool(self.name)
 
     @property
     def label(self) -> str:
@@ -69,7 +82,7 @@ class Access:
     path: str = ""
     """Its path in the Identity API."""
     undo: str = ""
-    """The command that creates it again, if an administrator can."""
+    """The arguments of the `openstack` command that creates it again, if an administrator can."""
 
 
 class Dependent(NamedTuple):

@@ -12,7 +12,8 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.audit.api import Api, Listing
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.cloud_errors import translate
-from moorage.openstack.identity.errors import Forbidden
+from moorage.openstack.identity.errors import Forbidden, IdentityError
+from moorage.openstack.identity.requests import member, quoted
 
 
 @contextmanager
@@ -29,6 +30,7 @@ class Reader:
     def __init__(self, api: Api, gaps: list[Gap] | None = None) -> None:
         self.api = api
         self.gaps = [] if gaps is None else gaps
+        self._names: dict[str, str] = {}
 
     @property
     def is_system_reader(self) -> bool:
@@ -44,6 +46,23 @@ class Reader:
             if not listing.is_complete:
                 self.gaps.append(Gap("truncated", what, listing.truncation))
         return listing.items
+
+    def name(self, kind: str, id: str) -> str:
+        """Return the name of a domain, project or user, or nothing if it cannot be read."""
+        if not id:
+            return ""
+
+        path = f"/{kind}s/{quoted(id)}"
+        if path not in self._names:
+            try:
+                self._names[path] = member(self.api.get(path), kind, "name")["name"]
+            except IdentityError:
+                self._names[path] = ""
+        return self._names[path]
+
+    def label(self, kind: str, id: str) -> str:
+        name = self.name(kind, id)
+        return f"{kind} {name} ({id})" if name else f"{kind} {id}"
 
     def expect_system_scope(self, what: str) -> None:
         """For lists that omit, without an error, what the caller may not see."""

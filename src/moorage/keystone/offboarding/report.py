@@ -33,6 +33,9 @@ class Report:
     after: Inventory | None = None
     """Read again after the changes. It is None in a plan."""
     failures: list[Gap] = field(default_factory=list)
+    domain_name: str = ""
+    warnings: list[str] = field(default_factory=list)
+    os_cloud: str | None = None
 
     @property
     def gaps(self) -> list[Gap]:
@@ -46,13 +49,17 @@ class Report:
 
     def plan_text(self) -> str:
         account = self.before.account
-        lines = [f"{account.label} at {self.url}", f"  {_account_plan(account)}"]
+        lines = [f"{account.label} at {self.url}", f"  Domain: {self._domain()}"]
+        if account.email:
+            lines.append(f"  Email: {account.email}")
+        lines.append(f"  Nothing will be changed: {self.refusal}" if self.refusal else f"  {_account_plan(account)}")
 
         rows = [_row(action_for(account, access), access) for access in self.before.access]
         lines += _section("Access", rows or ["none found"])
         lines += _section("Stacks and workloads that act as this user", map(_dependent_row, self.dependents))
         lines += _section("Could not read", map(_gap_row, self.before.gaps))
-        lines += _section("To undo", [*undo_commands(self.before), *self._losses()])
+        if not self.refusal:
+            lines += _section("To undo", [*undo_commands(self.before, self.os_cloud), *self._losses()])
         return "\n".join(map(printable, lines))
 
     def result_text(self) -> str:
@@ -74,6 +81,7 @@ class Report:
                 "id": account.id,
                 "name": account.name,
                 "domainId": account.domain_id,
+                "domainName": self.domain_name,
                 "source": account.source,
                 "canLogIn": self._latest.account.can_log_in,
             },
@@ -85,12 +93,19 @@ class Report:
             "notSeen": [gap._asdict() for gap in self.gaps],
             "failures": [gap._asdict() for gap in self.failures],
             "remains": [item._asdict() for item in self._remainders()],
-            "undo": undo_commands(self.before),
+            "undo": [] if self.refusal else undo_commands(self.before, self.os_cloud),
+            "warnings": self.warnings,
         }
 
     @property
     def _latest(self) -> Inventory:
         return self.after or self.before
+
+    def _domain(self) -> str:
+        id = self.before.account.domain_id
+        if self.domain_name:
+            return f"{self.domain_name} ({id})"
+        return id or "unknown, because no record of this ID was found"
 
     def _states(self) -> dict[Access, State]:
         latest = self._latest
@@ -116,7 +131,7 @@ def _account_plan(account: Account) -> str:
     if account.source is Source.MISSING:
         return "Keystone no longer finds this user. The access that is left will be deleted."
 
-    subject = f"This {account.source} user of domain {account.domain_id}"
+    subject = f"This {account.source} user"
     if not account.can_log_in:
         return f"{subject} is already disabled."
     if account.source is Source.DIRECTORY:

@@ -69,7 +69,7 @@ def _role(account: Account, assignment: JsonObject, group: JsonObject | None) ->
         details |= {"groupId": group["id"], "groupName": group["name"]}
         return Access(Kind.GROUP_ROLE, path, f"{held}, through {origin}", details, expires_at)
 
-    undo = ["openstack", "role", "add", "--user", account.id, f"--{scope}", details["scopeId"], role["id"]]
+    undo = ["role", "add", "--user", account.id, f"--{scope}", details["scopeId"], role["id"]]
     if is_inherited:
         undo.append("--inherited")
     return Access(Kind.ROLE, path, f"{held}, assigned directly", details, path=path, undo=shlex.join(undo))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from hashlib import sha256
 from typing import Final
 
 from moorage.core.meta import JsonObject
@@ -34,6 +35,11 @@ class User:
 def enabled_is_text(user: JsonObject) -> bool:
     """Whether Keystone passes a directory's flag on unconverted. It then takes even FALSE for true (OSSA-2026-007)."""
     return isinstance(user.get("enabled"), str)
+
+
+def public_user_id(domain_id: str, local_id: str) -> str:
+    """The ID that Keystone derives from a user's ID in a directory or at a provider."""
+    return sha256(f"{domain_id}user{local_id}".encode()).hexdigest()
 
 
 def is_mapped_id(id: str) -> bool:

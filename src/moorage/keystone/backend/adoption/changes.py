@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from hashlib import sha256
 from typing import Final
 
 from moorage.core.digest import json_digest
@@ -20,6 +19,7 @@ from moorage.keystone.backend.ldap.variant import OPTIONS
 from moorage.keystone.backend.state import BackendState
 from moorage.keystone.mapping.rules import SCHEMA_1
 from moorage.keystone.types.backend import FORCE_ROLLOUT, Spec
+from moorage.openstack.identity.directory import public_user_id
 
 from .owners import declared_provider
 
@@ -70,10 +70,6 @@ def _shown(name: str, old: str, new: str) -> tuple[str, str]:
     if name == "user":  # comes from a Secret
         return "the stored bind DN", "another"
     return (without_user(old), without_user(new)) if name == "url" else (old, new)
-
-
-def public_user_id(domain_id: str, local_id: str) -> str:
-    return sha256(f"{domain_id}user{local_id}".encode()).hexdigest()
 
 
 def file_changes(state: BackendState) -> Iterator[Edit]:

@@ -1,0 +1,40 @@
+"""Recognize the accounts that software logs in with. Keystone has no such flag, so this follows conventions."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .model import DEFAULT_DOMAIN_ID, Access, Account, Kind, Source
+
+_SERVICE_PROJECTS: Final = ("service", "services")
+_DOMAIN_ADMINISTRATORS: Final = ("heat_domain_admin", "magnum_domain_admin")
+_BOOTSTRAP_SCOPES: Final = {("system", "all"), ("project", "admin")}
+
+
+def service_evidence(account: Account, roles: list[Access], service_role_ids: set[str]) -> str:
+    """Return why this is a service account, or nothing. `service_role_ids` are the roles that imply `service`."""
+    for role in roles:
+        if role.details["roleName"].lower() == "service" or role.details["roleId"] in service_role_ids:
+            return f"it has the role {role.description}"
+
+    projects = {role.details["scopeName"].lower() for role in roles if role.details["scope"] == "project"}
+    if projects and projects.issubset(_SERVICE_PROJECTS):
+        return "its only project is that of the services"
+    if account.source is Source.LOCAL and account.name in _DOMAIN_ADMINISTRATORS:
+        return "a service manages the users of its own domain under this name"
+    return ""
+
+
+def is_bootstrap_account(account: Account) -> bool:
+    return _is_default_local(account) and account.is_named("admin")
+
+
+def has_bootstrap_roles(account: Account, roles: list[Access]) -> bool:
+    """Bootstrap may use another name. People are given the same roles, so they prove nothing."""
+    direct = [role.details for role in roles if role.kind is Kind.ROLE]
+    scopes = {(role["scope"], role["scopeName"]) for role in direct if role["roleName"] == "admin"}
+    return _is_default_local(account) and scopes >= _BOOTSTRAP_SCOPES
+
+
+def _is_default_local(account: Account) -> bool:
+    return account.source is Source.LOCAL and account.domain_id == DEFAULT_DOMAIN_ID
