@@ -2,6 +2,7 @@
 
 Each run is a whole process against a fake Keystone. Every user has a role, credentials and a trust, and a tenth are administrators.
 The user who leaves is a federated administrator, and is found by name.
+The fake returns all users at once. A Keystone that pages its lists needs one more request for each page.
 """
 
 from __future__ import annotations

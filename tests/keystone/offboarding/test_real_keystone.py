@@ -28,6 +28,8 @@ METHODS = "[auth]\nmethods = password,token,oauth1,application_credential,ec2cre
 CACHE = "[cache]\nbackend = dogpile.cache.memory_pickle\n"
 """Keystone 25 modifies the credentials that it reads from its cache, so the cache must return copies."""
 ENABLED_FLAG = "user_enabled_attribute = employeeNumber\nuser_enabled_mask = 2\nuser_enabled_default = 512\n"
+NO_AUTH_POOL = "use_auth_pool = false\n"
+"""A pooled connection accepts the password that it was bound with for another minute."""
 CREDENTIALS = {"application credential", "impersonating trust", "trust", "received trust", "ec2", "s3"}
 EVERYTHING = CREDENTIALS | {"token", "password", "oauth1"}
 
@@ -95,7 +97,9 @@ def site(request, tmp_path_factory):
     with corp(folder / "ldap") as directory, running_cloud(folder / "keystone", **options) as cloud:
         server = cloud.server
         domain_id = cloud.create("domain", name="corp")
-        (server.domains / "keystone.corp.conf").write_text(CORP_DOMAIN_CONF.format(url=directory.url) + ENABLED_FLAG)
+        (server.domains / "keystone.corp.conf").write_text(
+            CORP_DOMAIN_CONF.format(url=directory.url) + ENABLED_FLAG + NO_AUTH_POOL
+        )
 
         cloud.create("domain", name="stable")
         by_uuid = CORP_DOMAIN_CONF.replace("user_id_attribute = uid", "user_id_attribute = entryUUID")
@@ -352,7 +356,9 @@ def test_deleted_leaver_is_found_when_the_id_is_not_the_name(site):
     assert site.offboard(user.id, "--dry-run")["user"]["domainName"] == "stable"
 
     site.offboard("robin", "--domain", "stable", "--yes")
-    assert cloud.call("GET", f"/users/{user.id}/application_credentials")["application_credentials"] == []
+    system_token = cloud.login("token", {"id": cloud.admin_token}, {"system": {"all": True}})
+    left = cloud.call("GET", f"/users/{user.id}/application_credentials", None, system_token)
+    assert left["application_credentials"] == []
 
 
 @pytest.mark.acceptance
@@ -362,8 +368,9 @@ def test_service_account_keeps_working_unless_asked(site):
     assert logs_in(site.cloud, "password", password(robot))
 
     auth = {"auth_url": site.cloud.url, "username": "admin", "password": PASSWORD, "project_name": "admin"}
+    auth |= {"user_domain_id": "default", "project_domain_id": "default"}
     clouds = site.folder / "lab.yaml"
-    clouds.write_text(json.dumps({"clouds": {"lab": {"auth": auth, "default_domain": "default"}}}))
+    clouds.write_text(json.dumps({"clouds": {"lab": {"auth": auth}}}))
     variables = {"OS_CLIENT_CONFIG_FILE": str(clouds)}
 
     result = site.offboard(robot.id, "--yes", "--allow-service-account", "--os-cloud", "lab", caller=variables)
@@ -386,6 +393,11 @@ def test_federated_administrator_offboards(site, request):
     caller = {"OS_AUTH_URL": cloud.url, "OS_AUTH_TYPE": "v3token", "OS_TOKEN": token, "OS_PROJECT_ID": admin.project_id}
 
     local = Logins(cloud.user("member"))
+    if site.release == 25:  # its policy keeps other users' credentials from project scope
+        assert site.offboard(local.user.name, "--yes", caller=caller, status=1)["notSeen"]
+        assert local.working() == {"oauth1"}
+        return
+
     site.offboard(local.user.name, "--yes", caller=caller)
     assert local.working() == set()
 
