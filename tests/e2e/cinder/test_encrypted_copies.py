@@ -112,3 +112,11 @@ async def test_restore_keeps_the_last_block(volumes, target):
 
     assert volumes.restore(target, f"new-{target}", "fast") == data
     assert volumes.restore(target, target) == data
+
+    file = f"file-{target}"
+    data = create(volumes, file, "nfs-a")
+    volumes.back_up(file, file)
+    volumes.restore(file, f"new-{file}", "nfs-a")
+
+    # A restore from Ceph pads a qcow2 file with zeros.
+    assert volumes.digest(f"new-{file}", length=data[0])[1] == data[1]

@@ -78,8 +78,8 @@ class Volumes:
         diff.write_bytes(b"rbd diff v1\nw" + struct.pack("<QQ", size - len(block), len(block)) + block + b"e")
         ceph.run("rbd", "import-diff", diff, f"{backend}/{stored}")
 
-    def digest(self, name):
-        """The size and checksum of the whole volume."""
+    def digest(self, name, length=None):
+        """The size and checksum of the whole volume, or the checksum of its first `length` bytes."""
         backend, stored = self._location(name)
         if backend.startswith("nfs-"):
             file = self.deployment.export(backend.removeprefix("nfs-")) / stored
@@ -87,7 +87,8 @@ class Volumes:
             file = self._scratch()
             self.deployment.ceph.run("rbd", "export", f"{backend}/{stored}", file)
         with file.open("rb") as volume:
-            return file.stat().st_size, hashlib.file_digest(volume, "sha256").hexdigest()
+            checksum = hashlib.sha256(volume.read(length)) if length else hashlib.file_digest(volume, "sha256")
+            return file.stat().st_size, checksum.hexdigest()
 
     def move(self, name, backend):
         """Retype the volume, and return the backend on which it ends up."""

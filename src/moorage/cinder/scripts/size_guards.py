@@ -40,9 +40,14 @@ def is_qcow2(handle: Any) -> bool:
 
 
 def size_of(handle: Any) -> int:
-    if is_rbd(handle):
-        return int(handle.rbd_image.size())
-    return os.stat(handle if isinstance(handle, str) else handle.fileno()).st_size
+    if isinstance(handle, str):
+        return os.path.getsize(handle)
+
+    position = handle.tell()
+    handle.seek(0, os.SEEK_END)
+    size: int = handle.tell()
+    handle.seek(position)
+    return size
 
 
 def ensure_room(handle: Any, size: int) -> None:
@@ -82,7 +87,6 @@ def guard_volume_driver() -> None:
 
 def guard_backup_driver() -> None:
     _guard_ceph_backups()
-    _guard_ceph_transfers()
     _guard_ceph_restores()
     _guard_nfs_restores()
 
@@ -142,6 +146,7 @@ def _guard_end_of_move() -> None:
 def _guard_ceph_backups() -> None:
     driver_class = import_module("cinder.backup.drivers.ceph").CephBackupDriver
     back_up = driver_class.backup
+    copy = driver_class._full_backup
 
     def back_up_unless_outdated(driver: Any, backup: Any, source: Any, *args: Any, **kwargs: Any) -> Any:
         if is_rbd(source):
@@ -149,11 +154,15 @@ def _guard_ceph_backups() -> None:
 
         return back_up(driver, backup, source, *args, **kwargs)
 
+    def copy_whole(driver: Any, backup: Any, source: Any, name: str, recorded: int) -> None:
+        """The driver copies a snapshot or a file itself. Ceph copies any other volume, with its real size."""
+        copy(driver, backup, source, name, max(recorded, size_of(source)))
+
     driver_class.backup = back_up_unless_outdated
+    driver_class._full_backup = copy_whole
 
 
-def _guard_ceph_transfers() -> None:
-    """The driver transfers every backup and restore that Ceph does not copy itself."""
+def _guard_ceph_restores() -> None:
     driver_class = import_module("cinder.backup.drivers.ceph").CephBackupDriver
     transfer = driver_class._transfer_data
 
@@ -164,16 +173,12 @@ def _guard_ceph_transfers() -> None:
         ensure_room(destination, size)
         transfer(driver, source, source_name, destination, name, size, **options)
 
-    driver_class._transfer_data = transfer_whole
-
-
-def _guard_ceph_restores() -> None:
-    """After Ceph has copied a backup, the driver resizes the volume to its record."""
-
     def grow_to_record(_driver: Any, _backup: Any, destination: Any, recorded: int, _pool: str) -> None:
+        """After Ceph has copied a backup, the driver would resize the volume to its record."""
         ensure_room(destination, recorded)
 
-    import_module("cinder.backup.drivers.ceph").CephBackupDriver._check_restore_vol_size = grow_to_record
+    driver_class._transfer_data = transfer_whole
+    driver_class._check_restore_vol_size = grow_to_record
 
 
 def _guard_nfs_restores() -> None:
