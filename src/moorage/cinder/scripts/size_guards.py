@@ -154,9 +154,9 @@ def _guard_ceph_backups() -> None:
 
         return back_up(driver, backup, source, *args, **kwargs)
 
-    def copy_whole(driver: Any, backup: Any, source: Any, name: str, recorded: int) -> None:
+    def copy_whole(driver: Any, backup: Any, source: Any, name: str, _recorded: int) -> None:
         """The driver copies a snapshot or a file itself. Ceph copies any other volume, with its real size."""
-        copy(driver, backup, source, name, max(recorded, size_of(source)))
+        copy(driver, backup, source, name, size_of(source))
 
     driver_class.backup = back_up_unless_outdated
     driver_class._full_backup = copy_whole
