@@ -164,9 +164,11 @@ def test_old_move_is_cancelled_only_once_it_is_known_to_have_stopped(fake, cinde
     arrange(fake, [MOVING], [image()], [image()])
     fake.capabilities["a"] = ceph("fast")
 
-    assert audit(cinder) == "volume-move-stuck"
+    [finding] = cinder("audit", "--compare-storage")["findings"]
+    assert outcome([finding]) == "volume-move-stuck"
 
-    explanation = cinder("explain-volume", FIRST, "--compare-storage", "--assume-stopped")
+    printed = finding["fix"].split("`")[1]
+    explanation = cinder(*printed.removeprefix("moorage cinder ").split())
     assert outcome(explanation["causes"]) == "volume-move-stuck:cancel-move"
 
 

@@ -15,9 +15,12 @@ TRASH_PERIOD: Final = "7 days"
 """Without a period, a backend with deferred deletion would empty the trash within a minute."""
 
 
+def cloud_option(client: Client) -> list[str]:
+    return [f"--os-cloud={client.cloud}"] if client.cloud else []
+
+
 def openstack(client: Client, *words: str) -> str:
-    cloud = [f"--os-cloud={client.cloud}"] if client.cloud else []
-    return shlex.join(["openstack", *cloud, *words])
+    return shlex.join(["openstack", *cloud_option(client), *words])
 
 
 def volume_action(client: Client, volume: Volume, body: JsonObject) -> str:

@@ -20,7 +20,7 @@ def find_image(facts: Facts) -> Repair:
     match facts.copies:
         case [image] if image.is_deleted and image.id == volume.image_id and volume.backend in image.store.backends:
             proof.require_located(image)
-            advice = "Cinder deleted the image, but Ceph kept it for its clones. Give it its name back"
+            advice = "Its only image is marked as deleted, as after a restore of the database. Give it its name back"
             rename = rbd(image, "rename", image.path, image.path.removesuffix(DELETED_SUFFIX))
             return Repair(advice, Action.UNDELETE_IMAGE, rename)
         case []:
@@ -35,7 +35,7 @@ def find_image(facts: Facts) -> Repair:
 def record_size(snapshot: Snapshot, volume: Volume, image: Image) -> Repair:
     """The size is rounded up, because an unmodified Cinder cuts the image to it."""
     if volume.status not in ("available", "in-use"):
-        return Repair(f"Cinder cannot extend the volume while it is {volume.status}. Neither move nor back it up yet")
+        return Repair(f"Repeat this once the volume is no longer {volume.status}, and before any backup or move")
 
     version = ["--os-volume-api-version=3.42"] if volume.status == "in-use" else []
     extend = openstack(snapshot.client, *version, "volume", "set", "--size", str(image.gib), volume.id)

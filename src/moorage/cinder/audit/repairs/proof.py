@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Sequence
 from functools import wraps
 from typing import Final, ParamSpec
@@ -12,6 +13,8 @@ from moorage.cinder.audit.snapshot import Snapshot
 from moorage.cinder.audit.volume import Volume
 from moorage.core.listing import join_limited
 from moorage.openstack.audit.findings import Repair
+
+from .commands import cloud_option
 
 P = ParamSpec("P")
 
@@ -65,11 +68,14 @@ def require_whole_image(facts: Facts) -> Image:
 
 def require_stopped(snapshot: Snapshot, volume: Volume) -> None:
     """Age alone proves nothing, because a large volume takes hours to copy."""
-    if not snapshot.assumes_stopped and not was_interrupted(snapshot, volume):
-        raise Unproven(
-            "It is unknown whether the operation still runs. Once the service's log shows that it has stopped, or the"
-            " service has restarted, add --compare-storage --assume-stopped to `moorage cinder explain-volume`"
-        )
+    if snapshot.assumes_stopped or was_interrupted(snapshot, volume):
+        return
+
+    words = ["moorage", "cinder", "explain-volume", volume.id, "--compare-storage", "--assume-stopped"]
+    raise Unproven(
+        "It is unknown whether the operation still runs. Once the service's log shows that it has stopped, or the"
+        f" service has restarted, `{shlex.join([*words, *cloud_option(snapshot.client)])}` prints the repair"
+    )
 
 
 def require_detached(volume: Volume) -> None:
