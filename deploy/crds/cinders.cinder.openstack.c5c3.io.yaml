@@ -1848,10 +1848,72 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The running values of held storage settings, by field path.
+                    description: The storage settings or role assignments that stay.
+                  objections:
+                    type: array
+                    items:
+                      type: object
+                      description: One reason why a change is not rolled out.
+                      properties:
+                        cause:
+                          type: string
+                          description: Why it is held, as one CamelCase word.
+                        message:
+                          type: string
+                          description: The cause and the fix, in words.
+                        fields:
+                          type: array
+                          items:
+                            type: string
+                          description: The fields to check, such as spec.ldap.url, if they are known.
+                        revision:
+                          type: string
+                          description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                        inEffect:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: The storage settings or role assignments that stay.
+                      required:
+                      - cause
+                      - message
+                    description: The separate causes, if there are several.
                 required:
                 - cause
                 - message
+              rejections:
+                type: array
+                items:
+                  type: object
+                  description: Settings that have failed a test.
+                  properties:
+                    cause:
+                      type: string
+                      description: Why it is held, as one CamelCase word.
+                    message:
+                      type: string
+                      description: The cause and the fix, in words.
+                    fields:
+                      type: array
+                      items:
+                        type: string
+                      description: The fields to check, such as spec.ldap.url, if they are known.
+                    revision:
+                      type: string
+                      description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                    inEffect:
+                      type: object
+                      additionalProperties:
+                        type: string
+                      description: The storage settings or role assignments that stay.
+                    settings:
+                      type: string
+                      description: Identifies the tested settings.
+                  required:
+                  - cause
+                  - message
+                  - settings
+                description: Settings that have failed a test. No outage, restart or other hold releases them.
               observedGeneration:
                 type: integer
                 format: int64
@@ -1983,10 +2045,73 @@ spec:
                         type: object
                         additionalProperties:
                           type: string
-                        description: The running values of held storage settings, by field path.
+                        description: The storage settings or role assignments that stay.
+                      objections:
+                        type: array
+                        items:
+                          type: object
+                          description: One reason why a change is not rolled out.
+                          properties:
+                            cause:
+                              type: string
+                              description: Why it is held, as one CamelCase word.
+                            message:
+                              type: string
+                              description: The cause and the fix, in words.
+                            fields:
+                              type: array
+                              items:
+                                type: string
+                              description: The fields to check, such as spec.ldap.url, if they are known.
+                            revision:
+                              type: string
+                              description: The value of the force-rollout annotation that forces it. Absent if it cannot be
+                                forced.
+                            inEffect:
+                              type: object
+                              additionalProperties:
+                                type: string
+                              description: The storage settings or role assignments that stay.
+                          required:
+                          - cause
+                          - message
+                        description: The separate causes, if there are several.
                     required:
                     - cause
                     - message
+                  rejections:
+                    type: array
+                    items:
+                      type: object
+                      description: Settings that have failed a test.
+                      properties:
+                        cause:
+                          type: string
+                          description: Why it is held, as one CamelCase word.
+                        message:
+                          type: string
+                          description: The cause and the fix, in words.
+                        fields:
+                          type: array
+                          items:
+                            type: string
+                          description: The fields to check, such as spec.ldap.url, if they are known.
+                        revision:
+                          type: string
+                          description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                        inEffect:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: The storage settings or role assignments that stay.
+                        settings:
+                          type: string
+                          description: Identifies the tested settings.
+                      required:
+                      - cause
+                      - message
+                      - settings
+                    description: Settings that have failed a test. No outage, restart or other hold releases them.
                 required:
                 - backend
                 - uid

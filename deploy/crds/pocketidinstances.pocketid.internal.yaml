@@ -2080,7 +2080,36 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: The running values of held storage settings, by field path.
+                    description: The storage settings or role assignments that stay.
+                  objections:
+                    type: array
+                    items:
+                      type: object
+                      description: One reason why a change is not rolled out.
+                      properties:
+                        cause:
+                          type: string
+                          description: Why it is held, as one CamelCase word.
+                        message:
+                          type: string
+                          description: The cause and the fix, in words.
+                        fields:
+                          type: array
+                          items:
+                            type: string
+                          description: The fields to check, such as spec.ldap.url, if they are known.
+                        revision:
+                          type: string
+                          description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                        inEffect:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: The storage settings or role assignments that stay.
+                      required:
+                      - cause
+                      - message
+                    description: The separate causes, if there are several.
                 required:
                 - cause
                 - message

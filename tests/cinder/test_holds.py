@@ -128,6 +128,14 @@ async def test_only_the_revert_of_held_storage_draws_no_warning(harness, name, b
     assert (is_warned(running), is_warned(other)) == (False, True)
 
 
+async def test_one_force_covers_every_listed_objection(harness):
+    await change(harness, "cinder", "messaging.vhost", "typo")
+    held = await change(harness, "cinder", "", ("cinder-db", "password", "typo"))
+
+    assert [item.fields for item in held.objections] == [("spec.database.secretRef",), ("spec.messaging.vhost",)]
+    assert await force(harness, "cinder", held.revision) is None
+
+
 async def test_forcing_one_key_does_not_force_the_next(harness):
     for number in (1, 2):
         held = await change(harness, "rbd-a", "", ("ceph-client-cinder", "userKey", cephx_key(number)))

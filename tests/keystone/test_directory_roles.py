@@ -10,6 +10,8 @@ from tests.keystone.clouds import GROUP_TREE, open_cloud
 from tests.keystone.external import in_use
 from tests.keystone.external.harness import BACKENDS, PROBE_AT
 
+from moorage.app.wait.obstacles import HOLD_SECONDS, hold_grace
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
 from moorage.keystone.backend.adoption.preview import deletion_effects
 from moorage.keystone.backend.state import Impact, ProbeResult
@@ -144,6 +146,77 @@ async def test_missing_names_are_reported_and_delay_nothing_else(env):
     await env.settle()
     assert await env.reason("RolesReady") == "RoleOrProjectNotFound"
     assert ("typo", "member", "") in granted(env)
+
+
+MISSPELT = {
+    "group": group("staf", "member"),
+    "role": group("staff", "membre"),
+    "project": {"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "absent"}}]},
+}
+
+
+@pytest.mark.parametrize("typo", MISSPELT)
+async def test_misspelt_name_holds_only_the_assignment_that_it_replaces(env, typo):
+    await declare(env, group("staff", "member"), group("ops", "member"))
+
+    await declare(env, MISSPELT[typo])
+
+    assert granted(env) == {STAFF}
+    assert await env.reason("Ready") == "NotAllReady"
+    assert hold_grace(await env.get(), after_change=False) == HOLD_SECONDS
+
+    await env.edit(annotations={FORCE_ROLLOUT: held_change_of(await env.get()).revision})
+    await env.settle()
+    assert granted(env) == set()
+
+
+@every_kind
+async def test_suspected_typo_stays_held_until_its_entry_is_removed(env):
+    await declare(env, MISSPELT["group"])
+    env.cloud.fail("GET /v3/groups", 500, times=-1)
+    await env.settle()
+    env.cloud.failures.clear()
+    await env.settle()
+    assert granted(env) == {STAFF}
+
+    await declare(env)
+
+    assert granted(env) == set()
+    assert not {"heldChange", "rejections"} & (await env.get())["status"].keys()
+
+
+async def test_name_that_was_missing_before_delays_no_removal(env):
+    await declare(env, *BOTH, MISSPELT["group"])
+
+    await declare(env, MISSPELT["group"])
+
+    assert granted(env) == set()
+
+
+async def test_misspelt_role_of_a_provider_is_held(env):
+    await env.delete()
+    await env.attach("acme", "OIDC")
+    await env.settle()
+
+    await env.edit("acme", groups=[MISSPELT["role"]])
+    await env.settle()
+
+    assert granted(env) == {STAFF}
+    assert held_change_of(await env.get("acme")).cause == "SuspectedTypo"
+
+
+@every_kind
+async def test_held_password_delays_no_revocation(env):
+    works = env.probe
+    refused = ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
+    env.probe = lambda target: refused if target.password.reveal() == "next" else works(target)
+    await env.secret("bind", password="next")
+    await env.settle()
+
+    await declare(env, group("staff", "member"))
+
+    assert await env.reason("ConfigProjected") == "ChangeHeldBack"
+    assert granted(env) == {STAFF}
 
 
 async def test_group_that_disappears_keeps_its_roles_until_its_entry_is_removed(env):

@@ -206,9 +206,13 @@ async def test_a_new_backend_waits_for_a_password_that_works(env: HoldHarness) -
     assert "keystone.sibling.conf" in await env.mounted()
 
 
-async def test_a_wrong_password_does_not_replace_an_outdated_one(env: HoldHarness) -> None:
+async def test_a_refused_password_replaces_one_that_is_refused_too(env: HoldHarness) -> None:
+    """OpenLDAP reports a locked account as a wrong password, so the new one may be right."""
     env.slapd.set_password(CORP_READER, "changed")
-    before = await env.hold()
+    await env.password(WRONG)
+    assert (await env.reconcile())["ConfigProjected"] == PROJECTED
+    before = await env.mounted()
+    assert WRONG.encode() in before[FILE]
 
     await env.password("changed")
     assert (await env.reconcile())["ConfigProjected"] == PROJECTED

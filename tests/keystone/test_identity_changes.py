@@ -145,7 +145,7 @@ async def test_a_backend_that_was_never_served_is_not_held(env):
     [
         {"oidc": {"identityProviderName": "other"}},
         {"oidc": {"protocolID": "mapped"}},
-        {"mappings": BY_SUBJECT, "groups": None},
+        {"mappings": BY_SUBJECT, "groups": [{"name": "new", "roleAssignments": [{"role": "reader", "domain": True}]}]},
     ],
 )
 async def test_a_held_federation_edit_writes_nothing_to_keystone(env, edit):

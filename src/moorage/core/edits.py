@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from .digest import content_hash
@@ -12,6 +12,7 @@ FORCE_ROLLOUT: Final = "moorage.internal/force-rollout"
 """Annotation whose value names the held change to roll out."""
 CHANGE_HELD_BACK: Final = "ChangeHeldBack"
 ID_REVISION_PREFIX: Final = "ids-"
+_REVISION_SEPARATOR: Final = "_"
 
 
 class HeldChange(NamedTuple):
@@ -22,6 +23,8 @@ class HeldChange(NamedTuple):
         revision: the value of the annotation that forces the change; empty if it cannot be forced.
         fields: the paths of the fields to check.
         in_effect: the running values by field path, where admission must recognize a revert. Never secret.
+        rejects: identifies the settings that failed a test. Unlike a revision, it ignores edits of other fields.
+        objections: the separate causes, if there are several.
     """
 
     cause: str
@@ -29,6 +32,12 @@ class HeldChange(NamedTuple):
     message: str
     fields: tuple[str, ...] = ()
     in_effect: Mapping[str, str] | None = None
+    rejects: str = ""
+    objections: tuple[HeldChange, ...] = ()
+
+    @property
+    def each(self) -> tuple[HeldChange, ...]:
+        return self.objections or (self,)
 
     def to_wire(self) -> dict[str, Any]:
         wire = {
@@ -37,17 +46,44 @@ class HeldChange(NamedTuple):
             "fields": list(self.fields),
             "revision": self.revision,
             "inEffect": dict(self.in_effect or {}),
+            "objections": [item.to_wire() for item in self.objections],
         }
         return {name: value for name, value in wire.items() if value}
 
 
+def combined(changes: Iterable[HeldChange | None]) -> HeldChange | None:
+    """Join all objections to an edit. The first gives the cause, and the revision forces each that can be forced."""
+    distinct = {(item.cause, item.message): item for change in changes if change for item in change.each}
+    objections = tuple(distinct.values())
+    if len(objections) < 2:
+        return next(iter(objections), None)
+
+    first = objections[0]
+    revisions = dict.fromkeys(item.revision for item in objections if item.revision)
+    return HeldChange(
+        cause=first.cause,
+        revision=_REVISION_SEPARATOR.join(revisions) if first.revision else "",
+        message=". Also: ".join(item.message for item in objections),
+        fields=tuple(dict.fromkeys(path for item in objections for path in item.fields)),
+        in_effect={path: value for item in objections for path, value in (item.in_effect or {}).items()},
+        objections=objections,
+    )
+
+
 def held_change_of(obj: Mapping[str, Any]) -> HeldChange | None:
     stored = (obj.get("status") or {}).get("heldChange")
-    if not stored:
-        return None
+    return _from_wire(stored) if stored else None
 
-    fields = tuple(stored.get("fields", ()))
-    return HeldChange(stored["cause"], stored.get("revision", ""), stored["message"], fields, stored.get("inEffect"))
+
+def _from_wire(stored: Mapping[str, Any]) -> HeldChange:
+    return HeldChange(
+        cause=stored["cause"],
+        revision=stored.get("revision", ""),
+        message=stored["message"],
+        fields=tuple(stored.get("fields", ())),
+        in_effect=stored.get("inEffect"),
+        objections=tuple(map(_from_wire, stored.get("objections", ()))),
+    )
 
 
 def is_forced(annotations: Mapping[str, str] | None, *revisions: str, accepts_true: bool = False) -> bool:
@@ -59,7 +95,9 @@ def is_forced(annotations: Mapping[str, str] | None, *revisions: str, accepts_tr
     value = (annotations or {}).get(FORCE_ROLLOUT)
     if value == "true":
         return accepts_true
-    return bool(value) and value in revisions
+
+    forced = (value or "").split(_REVISION_SEPARATOR)
+    return any(revision in forced for revision in revisions if revision)
 
 
 class Edit(NamedTuple):

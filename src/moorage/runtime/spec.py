@@ -52,7 +52,7 @@ class Report:
         status: other status fields by JSON name. None removes a field, and a missing one stays.
         events: recorded unless the previous reconcile reported them too.
         checks: give `status.health`, with causes before their effects. None if the kind has no such field.
-        held: gives `status.heldChange`, which None removes.
+        held: gives `status.heldChange`, which None removes, and adds to `status.rejections`.
     """
 
     conditions: tuple[Condition, ...] = ()

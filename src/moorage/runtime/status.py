@@ -7,6 +7,7 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
+from moorage.core.gate import rejections_after
 from moorage.core.health import Health, health_of, health_status
 from moorage.core.meta import JsonObject, is_terminating, key_of, status_of
 from moorage.core.pending_edits import with_pending_notice
@@ -29,7 +30,9 @@ def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -
         desired = conditions.for_generation(desired, generation)
         desired = with_pending_notice(desired, before, edited=edited)
 
-    status = without_nulls({**stored, **report.status, "heldChange": report.held.to_wire() if report.held else None})
+    held = report.held.to_wire() if report.held else None
+    rejections = rejections_after(stored.get("rejections", ()), report.held, is_ready=_is_ready(desired))
+    status = without_nulls({**stored, **report.status, "heldChange": held, "rejections": rejections or None})
     if report.checks is not None or "health" in stored:
         became_ready = _is_ready(desired) and not _is_ready(before)
         status["health"] = _health(obj, report, changed=edited or became_ready)

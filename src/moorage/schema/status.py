@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, Protocol
+
+from moorage.core.edits import HeldChange
 
 from .model import Model, field
 from .rule import Column
@@ -33,8 +35,8 @@ class HealthStatus(_Finding):
     )
 
 
-class HeldChangeStatus(Model):
-    """A change that is not rolled out, so that the previous settings stay in effect."""
+class ObjectionStatus(Model):
+    """One reason why a change is not rolled out."""
 
     cause: str = field(doc="Why it is held, as one CamelCase word.")
     message: str = field(doc="The cause and the fix, in words.")
@@ -42,7 +44,49 @@ class HeldChangeStatus(Model):
     revision: str | None = field(
         None, doc="The value of the force-rollout annotation that forces it. Absent if it cannot be forced."
     )
-    in_effect: dict[str, str] | None = field(None, doc="The running values of held storage settings, by field path.")
+    in_effect: dict[str, str] | None = field(None, doc="The storage settings or role assignments that stay.")
+
+    def to_change(self) -> HeldChange:
+        return HeldChange(self.cause, self.revision or "", self.message, tuple(self.fields or ()), self.in_effect)
+
+
+class HeldChangeStatus(ObjectionStatus):
+    """A change that is not rolled out, so that the previous settings stay in effect."""
+
+    objections: tuple[ObjectionStatus, ...] | None = field(None, doc="The separate causes, if there are several.")
+
+    @property
+    def each(self) -> tuple[ObjectionStatus, ...]:
+        return self.objections or (self,)
+
+
+class RejectionStatus(ObjectionStatus):
+    """Settings that have failed a test."""
+
+    settings: str = field(doc="Identifies the tested settings.")
+
+
+class GatedStatus(Protocol):
+    @property
+    def held_change(self) -> HeldChangeStatus | None: ...
+
+    @property
+    def rejections(self) -> tuple[RejectionStatus, ...] | None: ...
+
+
+def stored_rejection(status: GatedStatus, revision: str, settings: str = "") -> HeldChange | None:
+    """Return the hold of settings that have failed a test. Give `settings` if other edits change their revision."""
+    settings = settings or revision
+    found: list[ObjectionStatus] = [item for item in status.rejections or () if item.settings == settings]
+    if status.held_change:  # release 0.5 and its CRDs have only this
+        found += (item for item in status.held_change.each if item.revision == revision)
+    if not found:
+        return None
+
+    stored = found[0].to_change()
+    return stored._replace(
+        revision=revision, message=stored.message.replace(stored.revision, revision), rejects=settings
+    )
 
 
 def health_field() -> Any:
@@ -53,6 +97,11 @@ def health_field() -> Any:
 def held_change_field() -> Any:
     """Declare `status.heldChange`."""
     return field(None, doc="Present while a change is held back.")
+
+
+def rejections_field() -> Any:
+    """Declare `status.rejections`."""
+    return field(None, doc="Settings that have failed a test. No outage, restart or other hold releases them.")
 
 
 def last_handled_field() -> Any:

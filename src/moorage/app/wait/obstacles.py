@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.app.selection import Named
-from moorage.core.edits import held_change_of, is_forced
+from moorage.core.edits import HeldChange, held_change_of, is_forced
 from moorage.core.errors import RefusedError, TransportError
 from moorage.core.meta import JsonObject, status_of, text_at
 from moorage.core.reconcile_request import is_unacknowledged
@@ -31,10 +31,16 @@ def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
     held = held_change_of(obj)
     if held is None or not is_current(obj) or is_unacknowledged(obj):
         return None
-    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=True):
+
+    graces = (_grace(obj, objection, after_change=after_change) for objection in held.each)
+    return min((grace for grace in graces if grace is not None), default=None)
+
+
+def _grace(obj: JsonObject, held: HeldChange, *, after_change: bool) -> float | None:
+    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause != causes.SUSPECTED_TYPO):
         return None
 
-    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS):
+    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS, causes.SUSPECTED_TYPO):
         return HOLD_SECONDS
     if not after_change or held.cause in _DURING_ROLLOUT:
         return None

@@ -106,7 +106,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
 
 
 async def _move_wait(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> MoveWait | None:
-    wait = allowed_wait(state, _storage_revision(ctx, state.backend), ctx.now())
+    wait = allowed_wait(state, storage_check.revision_of(state.backend, _key_version(ctx, state.backend)), ctx.now())
     if wait is None:
         return None
 
@@ -116,10 +116,10 @@ async def _move_wait(ctx: ReconcileContext, state: BackendState, cinder: Cinder)
     return wait if is_moving else None
 
 
-def _storage_revision(ctx: ReconcileContext, backend: CinderBackend) -> str:
+def _key_version(ctx: ReconcileContext, backend: CinderBackend) -> str:
     rbd = backend.spec.rbd
     key_secret = ctx.cache.get(SECRET, backend.key._replace(name=rbd.key_secret_ref.name)) if rbd else None
-    return storage_check.revision_of(backend, key_secret)
+    return text_at(key_secret, "metadata", "resourceVersion")
 
 
 async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> StorageChange | None:
@@ -139,10 +139,11 @@ async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Ci
         new=Access(storage_of(backend), files.name),
         running=Access(storage_of(running_backend(state)), mounted),
         has_new_key=not ceph.is_same_key(files.data.get("keyring", b""), running.get("keyring", b"")),
-        revision=_storage_revision(ctx, backend),
+        revision=storage_check.revision_of(backend, _key_version(ctx, backend)),
         now=ctx.now(),
         host_mounts=state.host_mounts,
-        reported=backend.status.held_change,
+        status=backend.status,
+        key_version=_key_version(ctx, backend),
     )
     if not change.fields or is_forced(backend.metadata.annotations, change.revision):
         return None

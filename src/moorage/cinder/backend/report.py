@@ -17,7 +17,7 @@ from moorage.cinder.workload.exports import one_machine_advice, one_machine_writ
 from moorage.cinder.workload.findings import summarize
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, Hold
 from moorage.core.conditions import Condition, aggregate, false, find, true
-from moorage.core.edits import CHANGE_HELD_BACK
+from moorage.core.edits import CHANGE_HELD_BACK, combined
 from moorage.core.health import Check
 from moorage.core.meta import JsonObject, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled
@@ -53,8 +53,9 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     if state.deleting:
         return _detaching(state, outcome)
 
-    hold = storage_hold(state) or move_hold(state) or option_hold(state) if isinstance(outcome, Done) else None
-    projected = _config_projected(state, outcome, hold)
+    finders = (storage_hold, move_hold, option_hold) if isinstance(outcome, Done) else ()
+    holds = [hold for find_hold in finders if (hold := find_hold(state))]
+    projected = _config_projected(state, outcome, holds[0] if holds else None)
     parts = [state.credentials, *([projected] if projected else [])]
     ready = aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED))
     service = _service_up(state)
@@ -76,7 +77,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         },
         events=events,
         checks=_checks(state, phase, service, cause.message),
-        held=hold.change if hold else None,
+        held=combined(hold.change for hold in holds),
     )
 
 

@@ -72,9 +72,7 @@ def _checks(state: BackupBackendState) -> tuple[Check, ...]:
 
 def _held(state: BackupBackendState) -> HeldChange | None:
     held = state.target.held_change if state.target else None
-    return (
-        HeldChange(held.cause, held.revision or "", held.message, held.fields or (), held.in_effect) if held else None
-    )
+    return held.to_change() if held else None
 
 
 def _credentials(state: BackupBackendState) -> Condition:

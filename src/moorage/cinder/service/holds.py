@@ -8,7 +8,7 @@ from typing import Final
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.core.conditions import Condition
-from moorage.core.edits import HeldChange
+from moorage.core.edits import HeldChange, combined
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.kinds import DEPLOYMENT
 
@@ -24,10 +24,10 @@ _RELEASE: Final = ("spec.openStackRelease", "spec.image")
 
 
 def held_change(state: CinderState, conditions: Mapping[str, Condition]) -> HeldChange | None:
-    """Return the first hold in the order of the rules. Before the first deployment, nothing is kept."""
+    """Return the holds in the order of the rules. Before the first deployment, nothing is kept."""
     if state.owned(DEPLOYMENT, SCHEDULER) is None:
         return None
-    return next(filter(None, _holds(state, conditions.get("DatabaseReady"))), None)
+    return combined(_holds(state, conditions.get("DatabaseReady")))
 
 
 def _holds(state: CinderState, database: Condition | None) -> Iterator[HeldChange | None]:

@@ -227,16 +227,19 @@ def _with_backup_change(
         return state
 
     resource = target.backend or state.cinder
+    key_secret = secrets[target.pool.key_secret_ref.name] if target.pool else None
+    key_version = text_at(key_secret, "metadata", "resourceVersion")
     new = access_to(target.storage, declared.bundle.name)
     change = storage_check.StorageChange(
         path=target.path,
         new=new,
         running=access_to(running.target.storage, name),
         has_new_key=not ceph.is_same_key(declared.bundle.data.get(new.keyring, b""), (running.keyring or "").encode()),
-        revision=storage_check.revision_of(resource, secrets[target.pool.key_secret_ref.name] if target.pool else None),
+        revision=storage_check.revision_of(resource, key_version),
         now=state.now,
         host_mounts=state.host_mounts,
-        reported=(state.cinder.status.backup_target or state.cinder.status).held_change,
+        status=state.cinder.status.backup_target or state.cinder.status,
+        key_version=key_version,
     )
     if not change.fields or is_forced(resource.metadata.annotations, change.revision):
         return state

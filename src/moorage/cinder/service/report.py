@@ -15,6 +15,7 @@ from moorage.cinder.workload.names import BACKUP
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
+from moorage.core.gate import rejections_after
 from moorage.core.health import Check, health_status
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome
@@ -167,6 +168,11 @@ def _backup_target(state: CinderState) -> JsonObject | None:
         found["health"] = health_status([check], {}, changed=True, next_command="")
     if held := held_backup_change(state):
         found["heldChange"] = held.to_wire()
+
+    before = state.cinder.status.backup_target
+    stored = before.to_wire().get("rejections", ()) if before else ()
+    if rejections := rejections_after(stored, held, is_ready=held is None):
+        found["rejections"] = rejections
 
     if isinstance(files, SecretFault):
         return {**found, "phase": "WaitingForCredentials", "message": str(files)}

@@ -11,9 +11,11 @@ from moorage.schema.status import (
     HEALTH_COLUMN,
     HealthStatus,
     HeldChangeStatus,
+    RejectionStatus,
     health_field,
     held_change_field,
     last_handled_field,
+    rejections_field,
 )
 
 from .ceph import CephPool
@@ -124,6 +126,7 @@ class CinderBackendStatus(Model):
     last_handled_reconcile_at: str | None = last_handled_field()
     findings: tuple[FindingStatus, ...] | None = findings_field()
     held_change: HeldChangeStatus | None = held_change_field()
+    rejections: tuple[RejectionStatus, ...] | None = rejections_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     volume_service: VolumeServiceStatus | None = field(None, doc="The backend's cinder-volume service.")
     waiting_for_moves_since: str | None = field(

@@ -32,9 +32,11 @@ from moorage.schema.status import (
     HEALTH_COLUMN,
     HealthStatus,
     HeldChangeStatus,
+    RejectionStatus,
     health_field,
     held_change_field,
     last_handled_field,
+    rejections_field,
 )
 
 from .ceph import CephPool
@@ -406,6 +408,7 @@ class BackupTargetStatus(Model):
     message: str | None = field(None, doc="Why its key cannot be used.")
     health: HealthStatus | None = field(None, doc="Whether the backup service works. Absent while there is none.")
     held_change: HeldChangeStatus | None = held_change_field()
+    rejections: tuple[RejectionStatus, ...] | None = rejections_field()
 
 
 class CinderStatus(Model):
@@ -416,6 +419,7 @@ class CinderStatus(Model):
     last_handled_reconcile_at: str | None = last_handled_field()
     findings: tuple[FindingStatus, ...] | None = findings_field()
     held_change: HeldChangeStatus | None = held_change_field()
+    rejections: tuple[RejectionStatus, ...] | None = rejections_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Block Storage API.")
     installed_release: str | None = field(None, doc="The release to which the data was last migrated.")

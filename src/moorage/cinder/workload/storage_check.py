@@ -16,7 +16,7 @@ from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange
-from moorage.core.meta import JsonObject, controlled_by, is_terminating, text_at
+from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack import jobs
 from moorage.openstack.kinds import JOB
@@ -24,7 +24,7 @@ from moorage.openstack.pods import manage_template, secret_volume
 from moorage.openstack.types import Deployment
 from moorage.runtime.children import Create, Remove
 from moorage.schema.model import Resource
-from moorage.schema.status import HeldChangeStatus
+from moorage.schema.status import GatedStatus, stored_rejection
 
 from . import exports, names, pods
 from .baseline import Baseline
@@ -63,7 +63,8 @@ class StorageChange:
         revision: the value of the annotation that skips the test.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         failure: why the Job's pod failed or cannot run.
-        reported: the hold in the stored status.
+        status: has the earlier rejections.
+        key_version: that of the Secret with the new key.
     """
 
     path: str
@@ -72,14 +73,22 @@ class StorageChange:
     has_new_key: bool
     revision: str
     now: datetime
+    status: GatedStatus = field(repr=False)
+    key_version: str
     host_mounts: Mapping[str, str] | None = None
     failure: str | None = None
-    reported: HeldChangeStatus | None = None
+
+    @property
+    def settings(self) -> str:
+        """Unlike the revision, this ignores edits of other fields."""
+        new = self.new.storage.model_dump(by_alias=True)
+        return json_digest([[new.get(name) for name in _TESTED_FIELDS], self.key_version])[:16]
 
     @property
     def rejection(self) -> str:
         """The stored message of this change's hold, if it has failed a test before."""
-        return self.reported.message if self.reported and self.reported.revision == self.revision else ""
+        stored = stored_rejection(self.status, self.revision, self.settings)
+        return stored.message if stored else ""
 
     @property
     def fields(self) -> tuple[str, ...]:
@@ -118,9 +127,9 @@ class Hold:
     change: HeldChange | None = None
 
 
-def revision_of(resource: Resource, key_secret: JsonObject | None) -> str:
+def revision_of(resource: Resource, key_version: str) -> str:
     """Identify the declared settings by version, because a revision is public and must not reveal the key."""
-    versions = [resource.metadata.uid, resource.metadata.generation, text_at(key_secret, "metadata", "resourceVersion")]
+    versions = [resource.metadata.uid, resource.metadata.generation, key_version]
     return f"storage-{json_digest(versions)[:8]}"
 
 
@@ -223,7 +232,7 @@ def hold(change: StorageChange, desired: JsonObject, live: JsonObject | None) ->
     else:
         return Hold(reasons.running, f'Job "{desired["metadata"]["name"]}" is testing {subject}', action)
 
-    reported = HeldChange(reasons.failed, change.revision, message, change.fields, change.in_effect)
+    reported = HeldChange(reasons.failed, change.revision, message, change.fields, change.in_effect, change.settings)
     return Hold(reasons.failed, message, action, reported)
 
 

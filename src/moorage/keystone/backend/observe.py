@@ -35,6 +35,7 @@ from .federation.observe import with_objects
 from .federation.observe_provider import probe_served, served_endpoints
 from .federation.status_details import details_of
 from .holds import identity_gate, provider_gate
+from .holds.causes import with_objection
 from .holds.fallback import with_fallback
 from .ldap import rollout_gate
 from .observe_conflicts import conflicts_of, successors_of
@@ -123,7 +124,7 @@ async def _query(ctx: ReconcileContext, state: BackendState, inputs: RenderInput
     target = await rollout_gate.start(ctx, candidate)  # the probe runs while Keystone is queried
     state = await _query_keystone(ctx, state)
     verdict = await rollout_gate.evaluate(ctx, candidate, target)
-    held = state.held or (verdict.hold.change() if verdict.hold else None)
+    held = with_objection(state.held, verdict.hold.change() if verdict.hold else None)
     served = verdict.directory if state.mount.current else verdict.mounted
     return replace(state, directory=verdict.directory, served_directory=served, rejection=verdict.rejection, held=held)
 

@@ -11,7 +11,7 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.edits import HeldChange
+from moorage.core.edits import HeldChange, combined
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
@@ -49,6 +49,7 @@ from .markers import is_marked_by
 from .render import Fault
 from .roles import record as role_record
 from .roles.decide_directory import DIRECTORY_ROLE_RULES
+from .roles.typos import suspected_typo
 from .rule import Rule, RuleResult, evaluate
 from .state import BackendState
 
@@ -154,6 +155,11 @@ def report(state: BackendState, outcome: Outcome) -> Report:
 
 
 def _held(state: BackendState, found: Sequence[Condition]) -> HeldChange | None:
+    """A held schema and a held removal come last, because they delay nothing else."""
+    return combined((_held_settings(state, found), _held_schema(state), suspected_typo(state)))
+
+
+def _held_settings(state: BackendState, found: Sequence[Condition]) -> HeldChange | None:
     """Return the hold behind the first condition that has one."""
     rules = {DOMAIN_READY: DOMAIN_RULES, FEDERATION_OBJECTS_READY: OBJECT_RULES, CONFIG_PROJECTED: config_rules(state)}
     for condition in found:
@@ -166,7 +172,10 @@ def _held(state: BackendState, found: Sequence[Condition]) -> HeldChange | None:
         if isinstance(result, causes.Holding):
             return result.change
 
-    # A held schema comes last, because it delays nothing else.
+    return None
+
+
+def _held_schema(state: BackendState) -> HeldChange | None:
     if state.objects is None:
         return causes.stored_hold(state.served, causes.REMOVES_ASSIGNMENTS)
     obstacle = state.objects.schema_obstacle

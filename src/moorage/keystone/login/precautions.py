@@ -6,7 +6,7 @@ from datetime import datetime
 
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.health import Verdict
-from moorage.keystone.backend.holds.causes import EDITS
+from moorage.keystone.backend.holds.causes import EDITS, SUSPECTED_TYPO
 from moorage.keystone.backend.ldap.result import DIRECTORY_SILENT, SETTINGS_FAULTS, Impact, ProbeResult
 from moorage.keystone.types.backend import CONFIG_PROJECTED, DIRECTORY_REACHABLE, KeystoneIdentityBackend
 
@@ -16,7 +16,7 @@ from .facts import DirectoryUser
 def held_settings(backend: KeystoneIdentityBackend) -> ProbeResult | None:
     """Refuse a search with settings that are held back while the served ones work. It would blame the user's entry."""
     held = backend.status.held_change
-    if held is None or held.cause in EDITS:  # for these, the status has the served settings
+    if held is None or held.cause in (*EDITS, SUSPECTED_TYPO):  # for these, the status has the served settings
         return None
 
     health = backend.status.health

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from moorage.core.edits import HeldChange
+from moorage.core.edits import HeldChange, combined
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.rules import feature_problem
@@ -78,7 +78,7 @@ def migration_blocker(state: KeystoneState) -> Waiting | None:
 
 
 def held_change(state: KeystoneState) -> HeldChange | None:
-    return _progress(state, state.inputs.database_trial).held or _progress(state, state.inputs.cache_trial).held
+    return combined(_progress(state, trial).held for trial in (state.inputs.database_trial, state.inputs.cache_trial))
 
 
 def _progress(state: KeystoneState, trial: Trial | None) -> Progress:

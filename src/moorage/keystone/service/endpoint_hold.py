@@ -8,11 +8,13 @@ from urllib.parse import urlsplit
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
-from moorage.core.health import PROBE_PENDING, Result
+from moorage.core.gate import Decision, decide
+from moorage.core.health import PROBE_PENDING
 from moorage.core.urls import url_fault
 from moorage.keystone.types.service import KIND, Keystone
 from moorage.openstack.public_endpoint import public_endpoint_probe
 from moorage.runtime.context import ReconcileContext
+from moorage.schema.status import stored_rejection
 
 from .render import Inputs
 
@@ -44,27 +46,24 @@ async def _hold(ctx: ReconcileContext, keystone: Keystone) -> HeldChange | None:
     if is_forced(keystone.metadata.annotations, revision):
         return None
 
-    # An outage of Keystone during a hold must not let in an address that is known to be wrong.
-    stored = keystone.status.held_change
-    was_rejected = stored is not None and stored.revision == revision
+    rejection = stored_rejection(keystone.status, revision)
     subject = (KIND.resource, keystone.key)
     old = await ctx.probes.check(ctx, subject, public_endpoint_probe(ctx.http, served, settled=False))
-    if old.result not in (Result.PASSED, Result.PENDING) and not was_rejected:
-        return None
-
     new = await ctx.probes.check(ctx, subject, public_endpoint_probe(ctx.http, declared, settled=True, name=_PROBE))
-    if new.result in (Result.PASSED, Result.UNTESTABLE):
+
+    decision = decide(old.result, new.result, was_rejected=rejection is not None)
+    if decision is Decision.ROLL_OUT:
         return None
-    if Result.PENDING in (old.result, new.result):
-        if stored is not None and was_rejected:
-            return HeldChange(stored.cause, revision, stored.message, (_FIELD,))
+    if decision is Decision.WAIT:
         return HeldChange(PROBE_PENDING, "", f"the new {_FIELD} is being tested")
+    if not new.fails:
+        return rejection
 
     message = (
         f"Keystone keeps publishing {old.target}, because {new.message}."
         f" Check {_FIELD}, or force the change with the annotation {FORCE_ROLLOUT}={revision}"
     )
-    return HeldChange(new.reason, revision, message, (_FIELD,))
+    return HeldChange(new.reason, revision, message, (_FIELD,), rejects=revision)
 
 
 def _is_testable_change(keystone: Keystone, served: str) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from moorage.core.conditions import Condition, find
-from moorage.core.edits import HeldChange
+from moorage.core.edits import HeldChange, combined
 from moorage.core.health import PROBE_PENDING
 from moorage.core.secret_data import SecretFault
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
@@ -20,7 +20,7 @@ from .upgrade import progress as upgrade
 def held_change(state: KeystoneState, reported: Sequence[Condition]) -> HeldChange | None:
     if upgrade.owned(state, DEPLOYMENT) is None:
         return None
-    return next(_holds(state, reported), None)
+    return combined(_holds(state, reported))
 
 
 def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[HeldChange]:

@@ -11,9 +11,11 @@ from moorage.schema.status import (
     HEALTH_COLUMN,
     HealthStatus,
     HeldChangeStatus,
+    RejectionStatus,
     health_field,
     held_change_field,
     last_handled_field,
+    rejections_field,
 )
 
 from .federation import MAX_GROUPS, FederationGroup, MappingRule, Oidc, Saml
@@ -425,6 +427,7 @@ class Status(Model):
     health: HealthStatus | None = health_field()
     last_handled_reconcile_at: str | None = last_handled_field()
     held_change: HeldChangeStatus | None = held_change_field()
+    rejections: tuple[RejectionStatus, ...] | None = rejections_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     domain_id: str | None = field(
         None, alias="domainID", doc="Id of the domain that was created (Manage) or found (Adopt)."

@@ -37,9 +37,11 @@ from moorage.schema.status import (
     HEALTH_COLUMN,
     HealthStatus,
     HeldChangeStatus,
+    RejectionStatus,
     health_field,
     held_change_field,
     last_handled_field,
+    rejections_field,
 )
 
 GROUP: Final = "keystone.openstack.c5c3.io"
@@ -240,6 +242,7 @@ class KeystoneStatus(Model):
     health: HealthStatus | None = health_field()
     last_handled_reconcile_at: str | None = last_handled_field()
     held_change: HeldChangeStatus | None = held_change_field()
+    rejections: tuple[RejectionStatus, ...] | None = rejections_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Identity API.")
     installed_release: str | None = field(None, doc="Image tag of the installed release. Older releases are refused.")

@@ -16,6 +16,7 @@ from moorage.openstack import jobs
 from moorage.openstack.releases import upgrade_fault
 from moorage.openstack.trial.decide import trial_suffix
 from moorage.openstack.types import Image
+from moorage.schema.status import stored_rejection
 
 TRIAL: Final = trial_suffix("image")
 
@@ -61,8 +62,8 @@ def candidate_of(
     if has_passed or is_forced(meta.annotations, revision):
         return None
 
-    held = cinder.status.held_change
-    rejection = held.message if held and held.revision == revision else ""
+    held = stored_rejection(cinder.status, revision)
+    rejection = held.message if held else ""
     return Candidate(image, inputs, revision, rejection, _fallback(cinder, running) if rejection else None)
 
 

@@ -63,7 +63,9 @@ def held_image(state: CinderState) -> HeldChange | None:
             " The test is repeated every minute. Fix or revert spec.image, or force the change with the annotation"
             f" {FORCE_ROLLOUT}={candidate.revision}"
         )
-    return HeldChange("TrialFailed", candidate.revision, message, ("spec.image",)) if message else None
+    if not message:
+        return None
+    return HeldChange("TrialFailed", candidate.revision, message, ("spec.image",), rejects=candidate.revision)
 
 
 def _failure(state: CinderState, candidate: Candidate) -> str | None:

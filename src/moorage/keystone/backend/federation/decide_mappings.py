@@ -7,7 +7,7 @@ from typing import Final
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.backend.adoption.decide import provider_is_adopted
-from moorage.keystone.backend.holds.causes import outcome_of
+from moorage.keystone.backend.holds.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
 from moorage.keystone.backend.roles.decide import names_are_resolved, roles_are_granted, undeclared_roles_are_revoked
 from moorage.keystone.backend.roles.state import RolePlan
 from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, failed
@@ -66,7 +66,7 @@ def provider_was_created(state: BackendState) -> RuleResult:
 def schema_hold_is_recorded(state: BackendState) -> RuleResult:
     """New rules can make hand-made roles look mapped, so a hold that is not stored first could be lost."""
     is_held = state.objects is not None and isinstance(state.objects.schema_obstacle, HeldChange)
-    if not is_held or state.served.status.held_change is not None:
+    if not is_held or stored_hold(state.served, REMOVES_ASSIGNMENTS):
         return None
     return Waiting("ApplyingMappings", "the hold of the schema version is being recorded", after=0.0)
 

@@ -23,6 +23,7 @@ from .endpoints import POST, Client, Endpoint, Role, json_object
 from .metadata_cache import HINT
 
 CLIENT_REJECTED: Final = "ClientRejected"
+CLIENT_NOT_TESTABLE: Final = "ClientNotTestable"
 RESPONSE_UNCLEAR: Final = "ResponseUnclear"
 
 Controls: TypeAlias = dict[tuple[str, str, str], bool]
@@ -99,7 +100,7 @@ async def _token(http: Sessions, endpoint: Endpoint, client: Client, controls: C
 
     if not controls[key]:
         why = "does not clearly reject a wrong client secret, so only a login can test the client"
-        return _check(endpoint, Result.UNTESTABLE, "ClientNotTestable", why)
+        return _check(endpoint, Result.UNTESTABLE, CLIENT_NOT_TESTABLE, why)
     return _check(endpoint, Result.PASSED, "ClientAccepted", f"accepts the secret of client {client.id}")
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
-from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange, combined
 from moorage.core.outcome import Waiting
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
@@ -34,6 +34,8 @@ TRIAL_FAILED: Final = "TrialFailed"
 
 REMOVES_ASSIGNMENTS: Final = "RemovesAssignments"
 """Only the mapping's schema version is held back."""
+SUSPECTED_TYPO: Final = "SuspectedTypo"
+"""Only the removal of a role assignment is held back."""
 
 PENDING: Final = (INPUT_PENDING, DIRECTORY_PENDING)
 """These end without user action, so `status.heldChange` leaves them out."""
@@ -48,9 +50,14 @@ class Holding(Waiting):
 
 def stored_hold(backend: KeystoneIdentityBackend, cause: str) -> HeldChange | None:
     stored = backend.status.held_change
-    if stored is None or stored.cause != cause:
-        return None
-    return HeldChange(cause, stored.revision or "", stored.message, tuple(stored.fields or ()))
+    objections = stored.each if stored else ()
+    return next((item.to_change() for item in objections if item.cause == cause), None)
+
+
+def with_objection(held: HeldChange | None, further: HeldChange | None) -> HeldChange | None:
+    """A test that still runs is no objection, so it shows only if there is none."""
+    objections = (item for item in (held, further) if item and item.cause not in PENDING)
+    return combined(objections) or held or further
 
 
 def outcome_of(change: HeldChange | None, *, after: float) -> Waiting | None:

@@ -50,16 +50,18 @@ def with_fallback(ctx: ReconcileContext, state: BackendState, inputs: RenderInpu
 
 
 def _with_held_change(state: BackendState, fault: Fault, inputs: RenderInputs) -> BackendState:
-    if state.held:
-        return state
+    return replace(state, held=causes.with_objection(state.held, _objection(state, fault, inputs)))
+
+
+def _objection(state: BackendState, fault: Fault, inputs: RenderInputs) -> HeldChange | None:
     if fault.reason == causes.PROVIDER_GATE:
-        return replace(state, held=inputs.held)
+        return inputs.held
     if fault.pending:
-        return replace(state, held=HeldChange(causes.INPUT_PENDING, "", fault.message))
+        return HeldChange(causes.INPUT_PENDING, "", fault.message)
 
     kept = "configuration, mappings and groups" if state.holds_rules else "configuration"
     message = f"Keystone keeps the previous {kept}, because the declared settings cannot be served: {fault.message}"
-    return replace(state, held=HeldChange(causes.UNUSABLE_SETTINGS, "", message, _fields(state, fault)))
+    return HeldChange(causes.UNUSABLE_SETTINGS, "", message, _fields(state, fault))
 
 
 def _fields(state: BackendState, fault: Fault) -> tuple[str, ...]:

@@ -23,6 +23,7 @@ from moorage.keystone.types.backend import (
 )
 
 from .causes import PROVIDER_REJECTS, UNREADABLE_OPTION
+from .removals import with_narrower_roles
 
 _NEVER_HELD: Final = ("keystone_ref", "domain", "type", "on_delete")
 
@@ -43,6 +44,8 @@ def gate(backend: KeystoneIdentityBackend) -> Gated:
         previous = _with_spec(previous, previous.spec.model_copy(update={"mappings": None}))
     if backend.spec.type == "LDAP":  # nor must the removal of a role
         previous = _with_spec(previous, previous.spec.model_copy(update={"groups": backend.spec.groups}))
+    else:
+        previous = with_narrower_roles(previous, backend)
     return Gated(previous, held)
 
 
@@ -97,14 +100,14 @@ def are_forced(backend: KeystoneIdentityBackend, edits: Sequence[Edit]) -> bool:
     revisions = [revision_of(edits)]
 
     # If the directory rejects a forced edit, the user replaces the annotation with the revision of that rejection.
-    rejection = status.directory_rejection
-    if rejection and rejection.revision.startswith(f"{backend.metadata.generation}-"):
-        revisions.append(rejection.revision)
+    for rejection in (status.directory_rejection, *(status.rejections or ())):
+        if rejection and rejection.revision and rejection.revision.startswith(f"{backend.metadata.generation}-"):
+            revisions.append(rejection.revision)
 
     # The same goes for a provider, which is only probed with this generation once its edits are forced.
     held = status.held_change
     if held and held.cause == PROVIDER_REJECTS and status.observed_generation == backend.metadata.generation:
-        revisions.append(held.revision or "")
+        revisions.append(held.each[0].revision or "")
 
     true_was_used = status.accepted is not None and status.accepted.forced
     return is_forced(backend.metadata.annotations, *revisions, accepts_true=not true_was_used)

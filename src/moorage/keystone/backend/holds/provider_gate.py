@@ -12,12 +12,13 @@ from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.gate import Decision, decide
 from moorage.core.health import Check, Result
 from moorage.core.meta import Key, text_at
 from moorage.keystone.backend.federation import observe_provider as provider
 from moorage.keystone.backend.federation.endpoints import Endpoint, Role
 from moorage.keystone.backend.federation.observe_provider import Endpoints
-from moorage.keystone.backend.federation.probe import RESPONSE_UNCLEAR
+from moorage.keystone.backend.federation.probe import CLIENT_NOT_TESTABLE
 from moorage.keystone.backend.federation.sidecar import federated
 from moorage.keystone.backend.observe_files import mount_of
 from moorage.keystone.backend.render import Projected, project, secret_names
@@ -25,6 +26,7 @@ from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
+from moorage.schema.status import stored_rejection
 
 from .causes import INPUT_PENDING, PROVIDER_REJECTS
 from .previous import previous_of
@@ -104,44 +106,32 @@ async def _evaluate(
     replaced = [change.served for change in changes]
     relevant = [item for item in served.values() if item in replaced or item.role is Role.TOKEN]
     before = await provider.probe_served(ctx, backend, relevant)
-    if Role.TOKEN in before and before[Role.TOKEN].result is Result.FAILED:
-        return None  # nobody can log in, and the edit may be the repair
-
     served_fails = any(check.fails for check in before.values())
     after = await provider.probe_declared(ctx, backend, (item.declared for item in changes), served_fails=served_fails)
-    results = {change: (before[change.served.role], after[change.declared.role]) for change in changes}
 
-    if broken := [change for change, (old, new) in results.items() if _breaks(old, new)]:
-        return _held(broken, after[broken[0].declared.role], revision)
+    rejection = stored_rejection(backend.status, revision)
+    decisions = {change: _decide(change, before, after[change.declared.role], rejection) for change in changes}
+    held = [change for change, decision in decisions.items() if decision is Decision.HOLD]
+    if not held:
+        return _CHECKING if Decision.WAIT in decisions.values() else None
 
-    # An outage of the provider, or a restart of the operator, must not release a change that is known to fail.
-    if stored := _stored_hold(backend, revision):
-        suspects = [after[item.declared.role] for item in changes if set(_fields(item)) & set(stored.fields)]
-        if suspects and all(map(_is_unproven, suspects)):
-            return stored
-
-    return _CHECKING if any(_is_undecided(old, new) for old, new in results.values()) else None
+    cause = after[held[0].declared.role]
+    is_new_evidence = cause.fails and not served_fails
+    return rejection if rejection and not is_new_evidence else _held(held, cause, revision)
 
 
-def _breaks(served: Check, declared: Check) -> bool:
-    return declared.fails and served.result in (Result.PASSED, Result.UNTESTABLE)
+def _decide(change: _Change, before: provider.Results, after: Check, rejection: HeldChange | None) -> Decision:
+    is_client_refused = Role.TOKEN in before and before[Role.TOKEN].result is Result.FAILED
+    has_new_client = change.declared.client != change.served.client
 
-
-def _is_undecided(served: Check, declared: Check) -> bool:
-    if declared.result is Result.PENDING:
-        return not served.fails
-    return declared.fails and served.result is Result.PENDING
-
-
-def _is_unproven(declared: Check) -> bool:
-    return declared.fails or declared.result is Result.PENDING or declared.reason == RESPONSE_UNCLEAR
-
-
-def _stored_hold(backend: KeystoneIdentityBackend, revision: str) -> HeldChange | None:
-    stored = backend.status.held_change
-    if stored is None or stored.revision != revision:
-        return None
-    return HeldChange(stored.cause, revision, stored.message, tuple(stored.fields or ()))
+    # Some providers accept any secret until a login, so a response is the best result that they can give.
+    has_responded = after.reason == CLIENT_NOT_TESTABLE
+    return decide(
+        served=Result.FAILED if is_client_refused else before[change.served.role].result,
+        declared=Result.PASSED if has_responded else after.result,
+        was_rejected=rejection is not None and not set(rejection.fields).isdisjoint(_fields(change)),
+        is_rotation=is_client_refused and has_new_client and after.result is Result.FAILED,
+    )
 
 
 def _held(broken: list[_Change], cause: Check, revision: str) -> HeldChange:
@@ -150,7 +140,7 @@ def _held(broken: list[_Change], cause: Check, revision: str) -> HeldChange:
         f"Keystone keeps the previous configuration because the new one does not work: {cause.message}."
         f" Check {', '.join(fields)}, or force this change with the annotation {FORCE_ROLLOUT}={revision}"
     )
-    return HeldChange(PROVIDER_REJECTS, revision, message, fields)
+    return HeldChange(PROVIDER_REJECTS, revision, message, fields, rejects=revision)
 
 
 def _fields(change: _Change) -> list[str]:

@@ -114,13 +114,15 @@ class Hold:
     Args:
         cause: the directory's rejection, or None until the probe finishes.
         edits: the changes of IDs, which are held whatever the probe finds.
-        previous: the state of the configuration that Keystone has instead.
+        settings: identifies the rejected settings.
+        is_first: Keystone has no earlier configuration.
     """
 
     revision: str
     cause: ProbeResult | None = None
     edits: tuple[Edit, ...] = ()
-    previous: Literal["works", "fails", "absent"] = "works"
+    settings: str = ""
+    is_first: bool = False
 
     def change(self) -> HeldChange:
         if self.edits:
@@ -131,20 +133,16 @@ class Hold:
         fields = fields_of(self.cause)
         why = self.cause.message
         force = f"force this change with the annotation {FORCE_ROLLOUT}={self.revision}"
-        if self.previous == "works":
+        if not self.is_first:
             kept = "Keystone keeps the previous configuration because the new one does not work"
             message = f"{kept}: {why}. Fix spec.ldap or its Secrets, or {force}"
-            return HeldChange(causes.DIRECTORY_REJECTS, self.revision, message, fields)
+            return HeldChange(causes.DIRECTORY_REJECTS, self.revision, message, fields, rejects=self.settings)
 
         message = (
             f"Keystone is not given credentials that the directory refuses: {why}."
             f" After a fix in the directory, change the annotation {PROBE_AT} to check again at once, or {force}"
         )
-        if self.previous == "absent":
-            return HeldChange(causes.FIRST_BIND_REFUSED, self.revision, message, fields)
-
-        message += ". The previous configuration does not work either"
-        return HeldChange(causes.DIRECTORY_REJECTS, self.revision, message, fields)
+        return HeldChange(causes.FIRST_BIND_REFUSED, self.revision, message, fields)
 
 
 def fields_of(probed: ProbeResult | None) -> tuple[str, ...]:

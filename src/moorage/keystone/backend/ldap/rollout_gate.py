@@ -12,8 +12,10 @@ from datetime import datetime
 from urllib.parse import urlsplit
 
 from moorage.core.cluster_domain import is_cluster_local
-from moorage.core.digest import content_hash
+from moorage.core.digest import content_hash, json_digest
 from moorage.core.edits import Edit, is_forced
+from moorage.core.gate import Decision, decide
+from moorage.core.health import Result
 from moorage.core.meta import Key
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.caches import caches_of
@@ -25,7 +27,6 @@ from moorage.keystone.backend.render import Projection, project, secret_names
 from moorage.keystone.backend.render_inputs import STAND_IN, Data, Fault, RenderInputs
 from moorage.keystone.backend.state import Impact, ProbeResult
 from moorage.keystone.types.backend import (
-    CHANGE_HELD_BACK,
     KIND,
     DirectoryRejection,
     KeystoneIdentityBackend,
@@ -33,6 +34,7 @@ from moorage.keystone.types.backend import (
 )
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
+from moorage.schema.status import stored_rejection
 
 from .connection import addresses_of
 from .mounted import MountedConfig, mounted_config
@@ -50,6 +52,7 @@ class Candidate:
         revision: identifies the spec and its Secrets by their versions, never by their content.
         replaces: the mounted configuration, if it differs and the rollout is not forced.
         is_first: its file is not mounted or published yet, and the rollout is not forced.
+        settings: identifies only the LDAP settings and their Secrets, if they replace others.
     """
 
     backend: KeystoneIdentityBackend
@@ -57,6 +60,7 @@ class Candidate:
     revision: str
     replaces: MountedConfig | None
     is_first: bool = False
+    settings: str = ""
 
     @property
     def is_change(self) -> bool:
@@ -106,7 +110,12 @@ def candidate_of(
         return Candidate(backend, target, revision, None)
 
     mounted = _mounted_files(ctx, backend)
-    return Candidate(backend, target, revision, _replaced_config(backend, inputs, desired, mounted), not mounted)
+    replaces = _replaced_config(backend, inputs, desired, mounted)
+    if replaces is None:
+        return Candidate(backend, target, revision, None, is_first=not mounted)
+
+    settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
+    return Candidate(backend, target, revision, replaces, settings=settings)
 
 
 def _is_inside_target(ctx: ReconcileContext, ldap: Ldap) -> bool:
@@ -134,47 +143,85 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) 
     key = candidate.backend.key
     result, rejection = await _probe(ctx, caches.probes, candidate, target)
 
-    hold = None
-    if candidate.replaces is None:
+    mounted = candidate.replaces
+    if mounted is None:
         caches.mounted_probes.forget(key)
         hold = _hold_first_file(candidate, result, rejection) if candidate.is_first else None
-    elif edits := _unrecorded_edits(candidate.backend, candidate.replaces):
-        hold = Hold(candidate.revision, edits=edits)
-    elif adds_any(result.silent, candidate.replaces.ldap.url):
-        hold = Hold(candidate.revision, result)
-    elif rejection is not None:
-        hold = await _compare(ctx, candidate, candidate.replaces, rejection)
-        if (hold is None or hold.previous == "fails") and _was_held(candidate.backend):
-            # The mounted password stopped working, probably because the directory now has the new one.
-            caches.probes.retry_once(key)
-            result, rejection = await _probe(ctx, caches.probes, candidate, target)
-            hold = await _compare(ctx, candidate, candidate.replaces, rejection) if rejection else None
-    elif not result.responds and _is_held_already(candidate):
-        hold = Hold(candidate.revision, result)  # an outage of the mounted address must not let a known typo in
-    elif result == PENDING:
-        hold = Hold(candidate.revision)
-    elif result.is_inconclusive:
-        hold = await _hold_unreachable(ctx, candidate, candidate.replaces, result)
+        return Verdict(result, _to_status(candidate, rejection), hold)
 
-    mounted = None
-    if hold is not None and (hold.cause or hold.edits) and candidate.replaces is not None:
-        mounted = await _probe_mounted(ctx, candidate, candidate.replaces)
-    return Verdict(result, _to_status(candidate, rejection) if rejection else None, hold, mounted)
+    if edits := _unrecorded_edits(candidate.backend, mounted):
+        served = await _probe_mounted(ctx, candidate, mounted)
+        return Verdict(result, _to_status(candidate, rejection), Hold(candidate.revision, edits=edits), served)
+
+    # The mounted settings cost a bind, so they are probed only if the declared ones may be held.
+    was_rejected = stored_rejection(candidate.backend.status, candidate.revision, candidate.settings) is not None
+    declared = _declared_result(candidate, mounted, result, rejection)
+    served = PENDING
+    if declared is Result.FAILED or (was_rejected and declared is not Result.PASSED):
+        served = await _probe_mounted(ctx, candidate, mounted)
+
+    if was_rejected and served is not None and served.impact:
+        # The mounted settings stopped working, perhaps because the directory now has the new password.
+        caches.probes.retry_once(key)
+        result, rejection = await _probe(ctx, caches.probes, candidate, target)
+        declared = _declared_result(candidate, mounted, result, rejection)
+
+    cause = result if adds_any(result.silent, mounted.ldap.url) else rejection or result
+    decision = decide(
+        _served_result(candidate, mounted, served, cause),
+        declared,
+        was_rejected=was_rejected,
+        is_rotation=_is_rotation(candidate, mounted, served, cause),
+    )
+
+    stored = _to_status(candidate, rejection)
+    if decision is Decision.HOLD:
+        return Verdict(result, stored, Hold(candidate.revision, cause, settings=candidate.settings), served)
+    return Verdict(result, stored, Hold(candidate.revision) if decision is Decision.WAIT else None)
 
 
-async def _hold_unreachable(
-    ctx: ReconcileContext, candidate: Candidate, mounted: MountedConfig, result: ProbeResult
-) -> Hold | None:
-    """The operator's network may differ from Keystone's, but that is no excuse while the mounted address responds."""
-    if result.is_not_connected and _connection_of(_mounted_target(candidate, mounted)) == _connection_of(
-        candidate.target
-    ):
-        return None  # an outage must not delay other edits, such as a narrower filter
+def _declared_result(
+    candidate: Candidate, mounted: MountedConfig, result: ProbeResult, rejection: ProbeResult | None
+) -> Result:
+    """A fault counts only if the edit can have caused it, so that it delays no other edit."""
+    served = _mounted_target(candidate, mounted)
+    if adds_any(result.silent, mounted.ldap.url):
+        return Result.FAILED
 
-    served = await _probe_mounted(ctx, candidate, mounted)
+    if rejection is not None:
+        adds_empty_tree = served.groups is None and _only_lacks_members(rejection)
+        return Result.PASSED if adds_empty_tree or served == candidate.target else Result.FAILED
+
+    if result.responds:
+        return Result.PASSED
+    if result == PENDING:
+        return Result.PENDING
+
+    is_outage = result.is_not_connected and _connection_of(served) == _connection_of(candidate.target)
+    return Result.FAILED if result.is_inconclusive and not is_outage else Result.UNTESTABLE
+
+
+def _served_result(
+    candidate: Candidate, mounted: MountedConfig, served: ProbeResult | None, cause: ProbeResult
+) -> Result:
+    """The mounted settings fail only if they are at least as broken as the declared ones, whose fault is `cause`."""
+    if adds_any(cause.silent, mounted.ldap.url):
+        return Result.PASSED  # a silent server would also block the logins of other domains
     if served == PENDING:
-        return Hold(candidate.revision)
-    return Hold(candidate.revision, result) if served is not None and served.responds else None
+        return Result.PENDING
+    if not cause.impact:
+        return Result.PASSED if served is not None and served.responds else Result.UNREACHABLE
+
+    # The operator cannot see which CAs the hosts of an ExternalKeystone trust.
+    if served is None or (served.reason == "TLSFailed" and candidate.backend.spec.keystone_ref.is_external):
+        return Result.UNTESTABLE
+    return Result.PASSED if served.impact < cause.impact else Result.FAILED
+
+
+def _is_rotation(candidate: Candidate, mounted: MountedConfig, served: ProbeResult | None, cause: ProbeResult) -> bool:
+    old = _mounted_target(candidate, mounted)
+    has_new_login = (old.user, old.password) != (candidate.target.user, candidate.target.password)
+    return has_new_login and cause.bind_refused and served is not None and served.bind_refused
 
 
 def _connection_of(target: Target) -> tuple[object, ...]:
@@ -194,7 +241,7 @@ async def _probe_mounted(ctx: ReconcileContext, candidate: Candidate, mounted: M
 def _hold_first_file(candidate: Candidate, result: ProbeResult, rejection: ProbeResult | None) -> Hold | None:
     """Keystone would repeat a refused bind at every login, and soon lock the account."""
     if rejection is not None and rejection.bind_refused:
-        return Hold(candidate.revision, rejection, previous="absent")
+        return Hold(candidate.revision, rejection, is_first=True)
     return Hold(candidate.revision) if result == PENDING else None
 
 
@@ -204,37 +251,6 @@ def _unrecorded_edits(backend: KeystoneIdentityBackend, mounted: MountedConfig) 
         return ()
     edits = ldap_edits(mounted.ldap, backend.spec.ldap)
     return () if are_forced(backend, edits) else tuple(edits)
-
-
-async def _compare(
-    ctx: ReconcileContext, candidate: Candidate, mounted: MountedConfig, rejection: ProbeResult
-) -> Hold | None:
-    """Hold a rejected change unless the mounted configuration is known to be at least as broken.
-
-    A new password that the directory refuses is held even then. If the account is locked, the new password may be
-    right, and the mounted one would lock it again.
-    """
-    target = _mounted_target(candidate, mounted)
-    if target == candidate.target:
-        return None
-    if target.groups is None and _only_lacks_members(rejection):
-        return None  # adding a group tree that is still empty takes nothing away
-
-    result = await _probe_mounted(ctx, candidate, mounted)
-    if result is None:
-        return Hold(candidate.revision, rejection)
-    if result == PENDING:
-        return Hold(candidate.revision)
-
-    # The operator cannot see which CAs the hosts of an ExternalKeystone trust.
-    is_inconclusive = result.reason == "TLSFailed" and candidate.backend.spec.keystone_ref.is_external
-    if is_inconclusive or result.impact < rejection.impact:
-        return Hold(candidate.revision, rejection)
-
-    has_new_login = (target.user, target.password) != (candidate.target.user, candidate.target.password)
-    if has_new_login and rejection.bind_refused and not rejection.account_locked:
-        return Hold(candidate.revision, rejection, previous="fails")
-    return None
 
 
 def _mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:
@@ -263,15 +279,6 @@ async def _probe(
     return await probes.check(backend.key, target, ctx.now, enqueue)
 
 
-def _is_held_already(candidate: Candidate) -> bool:
-    held = candidate.backend.status.held_change
-    return held is not None and held.revision == candidate.revision
-
-
-def _was_held(backend: KeystoneIdentityBackend) -> bool:
-    return any(item.reason == CHANGE_HELD_BACK for item in backend.status.conditions)
-
-
 def _keystone_key(backend: KeystoneIdentityBackend) -> Key:
     return Key(backend.metadata.namespace, backend.spec.keystone_ref.name)
 
@@ -279,9 +286,13 @@ def _keystone_key(backend: KeystoneIdentityBackend) -> Key:
 def revision_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
     """Identify the spec and its Secrets by their versions."""
     meta = backend.metadata
-    secrets = [ctx.cache.get(SECRETS, Key(meta.namespace, name)) for name in secret_names(backend)]
-    versions = [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
+    versions = _secret_versions(ctx, backend)
     return f"{meta.generation}-{content_hash({'versions': ' '.join([meta.uid, *versions]).encode()})[:8]}"
+
+
+def _secret_versions(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> list[str]:
+    secrets = [ctx.cache.get(SECRETS, Key(backend.metadata.namespace, name)) for name in secret_names(backend)]
+    return [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
 
 
 def _mounted_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Data | None:
@@ -310,7 +321,10 @@ async def _resolved(ctx: ReconcileContext, target: Target) -> Target:
     return replace(target, addresses=tuple((host, address) for host, address in pairs if address))
 
 
-def _to_status(candidate: Candidate, rejection: ProbeResult) -> DirectoryRejection:
+def _to_status(candidate: Candidate, rejection: ProbeResult | None) -> DirectoryRejection | None:
+    if rejection is None:
+        return None
+
     return DirectoryRejection.model_validate(
         {
             "revision": candidate.revision,

@@ -9,13 +9,15 @@ from moorage.keystone.backend.state import BackendState
 
 from .record import revocations, undeclared
 from .state import GrantRoles, RevokeRoles
+from .typos import held_removals
 
 
 def undeclared_roles_are_revoked(state: BackendState) -> RuleResult:
     if state.failure is not None or state.found is None:
         return None
 
-    grants = revocations(state, undeclared(state))
+    held = {entry.key for entry in held_removals(state).values()}
+    grants = revocations(state, (entry for entry in undeclared(state) if entry.key not in held))
     return RevokeRoles(grants) if grants else None
 
 

@@ -47,10 +47,13 @@ def directory_may_be_used(state: BackendState) -> RuleResult:
 
 
 def _why_not_asked(state: BackendState) -> str:
-    if state.directory is not None and state.directory.may_hang:
-        return f"a request could block one of Keystone's workers: {state.directory.message}"
-    if state.rejection is not None and state.rejection.retry_at:
-        return f"a request could lock the bind account: {state.rejection.message}"
+    """Keystone uses the settings in effect, so a fault of held ones delays no revocation."""
+    probed = state.served_directory or state.directory
+    if probed is not None and probed.may_hang:
+        return f"a request could block one of Keystone's workers: {probed.message}"
+
+    if refusal := _refused_bind(state):
+        return f"a request could lock the bind account: {refusal}"
 
     external = state.external
     if external is not None and (external.desired is None or config_record.is_current(state, external)):
@@ -59,6 +62,16 @@ def _why_not_asked(state: BackendState) -> str:
             return f"Keystone cannot use the directory: {failure.message}"
 
     return state.group_lookup.backoff if state.group_lookup else ""
+
+
+def _refused_bind(state: BackendState) -> str:
+    """Return the directory's refusal of the password that Keystone has, or ""."""
+    if state.stores_config and state.external and not config_record.is_current(state, state.external):
+        return ""  # Keystone does not show its password, and a failed request starts a backoff
+
+    keeps_previous_file = not state.mount.current and state.served_directory is not None
+    probed = state.served_directory if keeps_previous_file else state.rejection
+    return probed.message if probed is not None and probed.retry_at else ""
 
 
 def groups_were_looked_up(state: BackendState) -> RuleResult:
@@ -111,7 +124,7 @@ def _listed(names: tuple[str, ...]) -> str:
 DIRECTORY_ROLE_RULES: Final[tuple[Rule, ...]] = (
     last_request_worked,
     directory_may_be_used,
-    undeclared_roles_are_revoked,  # needs only the record, so neither a held edit nor a missing group delays it
+    undeclared_roles_are_revoked,  # needs only the record, so neither a held edit nor a failed lookup delays it
     groups_were_looked_up,
     grants_are_recorded,
     roles_are_granted,  # before the reports below, so that one wrong name does not delay the other groups

@@ -24,6 +24,10 @@ class Assignment:
     role: str
     project: Project | None = None
 
+    @property
+    def names(self) -> tuple[str, str, str]:
+        return self.group.casefold(), self.role, self.project.name if self.project else ""
+
 
 def group_names(spec: Spec) -> list[str]:
     return [group.name for group in spec.groups or ()]

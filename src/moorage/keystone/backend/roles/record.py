@@ -139,15 +139,19 @@ def _last_known_ids(state: BackendState) -> dict[str, str]:
     return {**recorded, **state.roles.groups}
 
 
-def _unresolved_names(state: BackendState) -> set[tuple[str, str, str]]:
-    """A declared assignment whose IDs are unknown keeps the entries of its names: "not found" never revokes."""
+def unresolved_assignments(state: BackendState) -> list[Assignment]:
+    """Return the declared assignments whose IDs are unknown."""
 
     def is_resolved(assignment: Assignment) -> bool:
         grant = state.roles.resolved.get(assignment)
         return grant is not None and bool(grant.group)
 
-    unresolved = [item for item in state.assignments if not is_resolved(item)]
-    return {(item.group.casefold(), item.role, item.project.name if item.project else "") for item in unresolved}
+    return [item for item in state.assignments if not is_resolved(item)]
+
+
+def _unresolved_names(state: BackendState) -> set[tuple[str, str, str]]:
+    """Such an assignment keeps the entries of its names: "not found" never revokes."""
+    return {item.names for item in unresolved_assignments(state)}
 
 
 def _without_declared(state: BackendState, entries: list[Entry]) -> list[Entry]:

@@ -1,0 +1,106 @@
+"""Keep a working role assignment while its replacement names a group, role or project that does not exist."""
+
+from __future__ import annotations
+
+from difflib import SequenceMatcher
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from moorage.core.digest import json_digest
+from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.listing import join_limited
+from moorage.keystone.backend.holds.causes import SUSPECTED_TYPO
+from moorage.keystone.backend.holds.identity_gate import accepted_backend
+
+from .desired import Assignment, assignments_of
+from .record import Entry, undeclared, unresolved_assignments
+
+if TYPE_CHECKING:
+    from moorage.keystone.backend.state import BackendState
+
+Named = TypeVar("Named", Assignment, Entry)
+
+_SHOWN: Final = 3
+
+
+def held_removals(state: BackendState) -> dict[Assignment, Entry]:
+    """Return the recorded assignment that stays, for each declared one that cannot replace it."""
+    removed = [entry for entry in undeclared(state) if entry.group_id]
+    if not removed:
+        return {}
+
+    held = _newly_replaced(state, removed)
+
+    stored = _stored_pairs(state)
+    by_key = {_key(entry.key): entry for entry in removed}
+    for assignment in unresolved_assignments(state):
+        if entry := by_key.get(stored.get(_key(assignment.names), "")):
+            held[assignment] = entry
+
+    return {} if is_forced(state.declared.metadata.annotations, _revision(held)) else held
+
+
+def suspected_typo(state: BackendState) -> HeldChange | None:
+    held = held_removals(state)
+    if not held:
+        return None
+
+    revision = _revision(held)
+    message = (
+        f"the old access remains: {join_limited([*dict.fromkeys(held.values())], _SHOWN)}. Its replacement in"
+        " spec.groups names a group, role or project that does not exist. Correct or remove that entry, or revoke the"
+        f" old access with the annotation {FORCE_ROLLOUT}={revision}"
+    )
+    return HeldChange(SUSPECTED_TYPO, revision, message, ("spec.groups",), _pairs(held), rejects=revision)
+
+
+def _newly_replaced(state: BackendState, removed: list[Entry]) -> dict[Assignment, Entry]:
+    """Neither a failed lookup nor an entry from an earlier edit may delay a removal."""
+    was_looked_up = state.group_lookup.done if state.group_lookup else state.objects is not None
+    accepted = accepted_backend(state.served)
+    if not was_looked_up or accepted is None:
+        return {}
+
+    earlier = set(assignments_of(accepted.spec))
+    added = [item for item in state.assignments if item not in earlier]
+    ambiguous = state.group_lookup.ambiguous if state.group_lookup else ()
+
+    replaced = {}
+    for assignment in added:
+        if assignment in state.roles.resolved or assignment.group in ambiguous:
+            continue
+
+        # Another added assignment may be the real replacement, as in a demotion.
+        entry = _closest(assignment.names, removed)
+        if entry is not None and _closest(entry.names, added) == assignment:
+            replaced[assignment] = entry
+
+    return replaced
+
+
+def _closest(names: tuple[str, str, str], candidates: list[Named]) -> Named | None:
+    """Return the most similar of the candidates that differ in only one name."""
+
+    def differences(item: Named) -> int:
+        return sum(old != new for old, new in zip(item.names, names, strict=True))
+
+    def similarity(item: Named) -> float:
+        return SequenceMatcher(None, " ".join(item.names), " ".join(names)).ratio()
+
+    return max((item for item in candidates if differences(item) == 1), key=similarity, default=None)
+
+
+def _stored_pairs(state: BackendState) -> dict[str, str]:
+    rejections = state.served.status.rejections or ()
+    return next((item.in_effect or {} for item in rejections if item.cause == SUSPECTED_TYPO), {})
+
+
+def _pairs(held: dict[Assignment, Entry]) -> dict[str, str]:
+    return {_key(assignment.names): _key(entry.key) for assignment, entry in held.items()}
+
+
+def _key(parts: tuple[str, str, str]) -> str:
+    return "/".join(parts)
+
+
+def _revision(held: dict[Assignment, Entry]) -> str:
+    return f"roles-{json_digest(sorted(_pairs(held).items()))[:8]}"
