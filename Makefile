@@ -119,7 +119,7 @@ soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-e
 	@$(APT) $(PODS) slapd mariadb-server apache2-bin $(CEPH) $(JAVA)
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt
 	@$(PY) tools/keycloak.py
-	@$(PY) -m pytest -m "soak and not acceptance" $(or $(TESTS),tests/delegation/soak tests/e2e)
+	@$(PY) -m pytest -m "soak and not acceptance" $(or $(TESTS),tests/delegation/soak tests/e2e tests/gate)
 
 pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (fetched once, cached)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py

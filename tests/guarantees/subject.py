@@ -119,7 +119,7 @@ class PreparedSubject(Subject):
     @classmethod
     async def _prepare(cls, client):
         cls._stubs = cls.new_stubs()
-        async with cls.serve(client, cls._stubs, _stub_port()) as subject:
+        async with cls.serve(client, cls._stubs, stub_port()) as subject:
             await subject.create_parent()
             await subject.populate()
             await subject.settle()
@@ -129,13 +129,13 @@ class PreparedSubject(Subject):
     async def open(cls, folder):
         async with (
             prepared_apiserver(folder, cls.base_data(), cls._prepare) as client,
-            cls.serve(client, deepcopy(cls._stubs), _stub_port()) as subject,
+            cls.serve(client, deepcopy(cls._stubs), stub_port()) as subject,
         ):
             yield subject
 
 
 @cache
-def _stub_port():
+def stub_port(_name="cloud"):
     """Stored objects name their stub's port. A socket that is bound, but not listening, reserves it between tests."""
     reservation = socket.socket()
     atexit.register(reservation.close)

@@ -39,9 +39,19 @@ class DirectorySite(Site):
     def users_succeed(self):
         return self._call(lambda api: api.login("fry", "fry")).status == 201
 
+    def has_role(self):
+        return (
+            self._call(lambda api: api.login("fry", "fry", scope={"domain": {"name": "planetexpress"}})).status == 201
+        )
+
     def restart_pods(self):
+        with self.replacing_pods() as old:
+            self._call(lambda api: api.client.delete(PODS, key_of(old)))
+
+    @contextmanager
+    def replacing_pods(self):
         [old] = self._pods()
-        self._call(lambda api: api.client.delete(PODS, key_of(old)))
+        yield old
 
         def is_replaced():
             pods = self._pods()
@@ -51,6 +61,10 @@ class DirectorySite(Site):
 
     def declare_url(self, url):
         self._call(lambda api: api.client.patch(BACKEND, api.key(example.BACKEND), {"spec": {"ldap": {"url": url}}}))
+
+    def declare_members(self, *groups):
+        spec = {"groups": [{"name": name, "roleAssignments": [{"role": "member", "domain": True}]} for name in groups]}
+        self._call(lambda api: api.client.patch(BACKEND, api.key(example.BACKEND), {"spec": spec}))
 
     def declare_password(self, password):
         self._call(lambda api: api.set_secret("planetexpress-bind", password=password))

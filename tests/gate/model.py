@@ -1,0 +1,157 @@
+"""A model of the gate's rules, which drives the real controllers of a site. Every step restarts the operator."""
+
+import asyncio
+import itertools
+from contextlib import AsyncExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
+from tests.gate.sites import ADDRESSES, TYPO
+
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
+
+
+class Gate(RuleBasedStateMachine):
+    def __init__(self, site_class):
+        super().__init__()
+        self.runner = asyncio.Runner()
+        self.run = self.runner.run
+        self.stack = AsyncExitStack()
+        folder = Path(self.stack.enter_context(TemporaryDirectory()))
+        self.site = self.run(self.stack.enter_async_context(site_class.open(folder)))
+
+        self.passwords = (f"password-{number}" for number in itertools.count())
+        self.served = self.declared = self.run(self.site.served())
+        self.is_rejected = False
+        self.awaits_consent = False
+        self.has_consented = False
+        self.is_unusable = False
+        self.removed_roles = set()
+
+    def teardown(self):
+        self.run(self.stack.aclose())
+        self.runner.close()
+
+    @rule()
+    def good_edit(self):
+        address = next(address for address in ADDRESSES if address != self.served.address)
+        self._declare(address=address, password=self.site.password)
+
+    @precondition(lambda self: self.declared.address != TYPO)
+    @rule()
+    def mistype_address(self):
+        self._declare(address=TYPO)
+
+    @precondition(lambda self: self.site.password)
+    @rule()
+    def mistype_password(self):
+        self._declare(password=next(self.passwords))
+
+    @precondition(lambda self: self.declared != self.served)
+    @rule()
+    def revert(self):
+        self._declare(**self.served._asdict())
+
+    @precondition(lambda self: self.site.has_ids and not self.has_consented)
+    @rule()
+    def toggle_change_of_ids(self):
+        self.awaits_consent = not self.awaits_consent
+        self.run(self.site.change_ids(self.awaits_consent))
+        self._settle()
+
+    @rule()
+    def toggle_unusable_edit(self):
+        self.is_unusable = not self.is_unusable
+        self.run(self.site.make_unusable(self.is_unusable))
+        self._settle()
+
+    @precondition(lambda self: len(self.removed_roles) < len(self.site.roles))
+    @rule()
+    def remove_access(self):
+        self.removed_roles.add(self.site.roles[len(self.removed_roles)])
+        self.run(self.site.declare_roles([role for role in self.site.roles if role not in self.removed_roles]))
+        self._settle()
+
+    @rule()
+    def toggle_outage(self):
+        self.site.is_down = not self.site.is_down
+        self._settle()
+
+    def _can_rotate(self):
+        return self.site.password and self.declared == self.served and self.site.works(self.served)
+
+    @precondition(_can_rotate)
+    @rule()
+    def rotate_server_first(self):
+        self._lock_out(next(self.passwords))
+
+    @precondition(_can_rotate)
+    @rule()
+    def rotate_secret_first(self):
+        self._declare(password=next(self.passwords))
+        self._lock_out(self.declared.password)
+
+    def _lock_out(self, password):
+        """The pods lock the account with the old password, so the server refuses the new one too."""
+        self.site.password = password
+        self.site.is_locked = True
+        self.is_rejected = False
+        self._declare(password=password)
+
+        self.site.is_locked = False
+        self._settle()
+
+    @precondition(lambda self: not self.is_unusable and (self.awaits_consent or self.declared != self.served))
+    @rule()
+    def force(self):
+        """Settings with other IDs are tested only after the consent, so their rejection may need a second force."""
+        for _ in range(1 + self.awaits_consent):
+            if held := held_change_of(self.run(self.site.stored())):
+                self.run(self.site.annotate(FORCE_ROLLOUT, held.revision))
+                self.run(self.site.settle())
+
+        self.served = self.run(self.site.served())
+        assert self.served == self.declared, "a forced edit is still held"
+
+        self.has_consented |= self.awaits_consent
+        self.awaits_consent = self.is_rejected = False
+        self.run(self.site.annotate(FORCE_ROLLOUT, None))
+        self._settle()
+
+    def _declare(self, **changes):
+        declared = self.declared._replace(**changes)
+        if declared != self.declared:
+            self.is_rejected = False
+
+        self.declared = declared
+        self.run(self.site.declare(declared))
+        self._settle()
+
+    def _settle(self):
+        site = self.site
+        before = self.served
+        self.run(site.settle())
+        self.served = self.run(site.served())
+
+        if site.works(before):
+            assert site.works(self.served), "failing settings replaced working ones"
+            assert not self.removed_roles & self.run(site.granted()), "a removal of access waits"
+        if site.has_ids:
+            assert self.run(site.serves_other_ids()) == self.has_consented, "the IDs do not follow the consent"
+
+        if site.works(self.declared):
+            self.is_rejected = False
+        if self.is_rejected:
+            assert self.served != self.declared, "a rejection was forgotten"
+
+        if self.awaits_consent or self.is_unusable:
+            if self.is_rejected is False:
+                self.is_rejected = None  # behind another hold, the settings may or may not have been tested
+        elif site.works(self.declared):
+            assert self.served == self.declared, "a good edit is held"
+        elif site.works(before):
+            assert held_change_of(self.run(site.stored())), "the status does not show the hold"
+            self.is_rejected = True
+        elif self.is_rejected is False:
+            assert self.served == self.declared, "a possible repair is held"

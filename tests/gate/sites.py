@@ -1,0 +1,261 @@
+"""The resources that the model edits. Each has settings for one simulated server."""
+
+import itertools
+import json
+import re
+from contextlib import asynccontextmanager
+from typing import NamedTuple
+from unittest import mock
+
+from aiohttp import web
+from aiohttp.test_utils import TestServer
+from tests.cinder import harness as cinder
+from tests.guarantees.keystone import InCloud
+from tests.guarantees.subject import stub_port
+from tests.keystone.external.harness import BACKENDS, NAMESPACE
+from tests.keystone.external.stub_cloud import BIND_PASSWORD, USER
+from tests.keystone.stub_provider import ISSUER, StubProvider
+
+from moorage.cinder.scripts import check_storage
+from moorage.cinder.scripts.faults import Fault
+from moorage.core.health import PROBE_AT
+from moorage.core.meta import Key
+from moorage.core.secret_data import secret_data
+from moorage.keystone import service
+from moorage.keystone.backend.ldap.result import Impact, ProbeResult
+from moorage.keystone.backend.observe_files import mounted_secret
+from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, JOBS
+
+ADDRESSES = ("server-a", "server-b")
+TYPO = "server-x"
+
+
+class Settings(NamedTuple):
+    address: str
+    password: str = ""
+
+
+def address_in(text):
+    return re.search(r"server-[abx]", str(text))[0]
+
+
+class Site:
+    password = ""
+    """The one that the server accepts, if it needs one."""
+    is_down = False
+    is_locked = False
+    has_ids = False
+    roles = ()
+
+    def responds(self, address):
+        return address in ADDRESSES and not self.is_down
+
+    def works(self, settings):
+        return self.responds(settings.address) and settings.password == self.password and not self.is_locked
+
+    async def stored(self):
+        return await self.harness.client.get(self.resource, Key(NAMESPACE, self.name))
+
+    async def patch(self, **parts):
+        await self.harness.client.patch(self.resource, Key(NAMESPACE, self.name), parts)
+
+    async def annotate(self, name, value):
+        await self.patch(metadata={"annotations": {name: value}})
+
+    async def granted(self):
+        return set()
+
+
+class Backend(Site, InCloud):
+    resource = BACKENDS
+    has_ids = True
+    roles = ("member", "reader")
+
+    async def declare_roles(self, roles):
+        assignments = [{"role": role, "domain": True} for role in roles]
+        await self.patch(spec={"groups": [{"name": "staff", "roleAssignments": assignments}]})
+
+    async def granted(self):
+        return {role for _, role, _ in self.cloud.federated.granted()}
+
+
+class Directory(Backend):
+    password = BIND_PASSWORD
+    _requests = itertools.count()
+
+    async def populate(self):
+        self.cloud.directory_groups["1"] = "staff"
+        await self.harness.attach_groups(self.name, None, url=self._url(ADDRESSES[0]))
+        await self.declare_roles(self.roles)
+
+    async def settle(self):
+        """The annotation takes the place of waiting for the backoff after a refused bind."""
+        await self.annotate(PROBE_AT, str(next(self._requests)))
+        self.cloud.bind_password = None if self.is_locked else self.password
+        self.cloud.directory_is_down = self.is_down
+        self.harness.probe = self._probe
+        await self.harness.settle()
+
+    async def declare(self, settings):
+        await self.patch(spec={"ldap": {"url": self._url(settings.address)}})
+        await self.harness.secret("bind", password=settings.password)
+
+    async def change_ids(self, is_changed):
+        await self.patch(spec={"ldap": {"users": {"idAttribute": "entryUUID" if is_changed else "uid"}}})
+
+    async def make_unusable(self, is_unusable):
+        await self.patch(spec={"ldap": {"bindCredentialsSecretRef": {"name": "absent" if is_unusable else "bind"}}})
+
+    async def served(self):
+        file = await self._file()
+        return Settings(address_in(file), re.search(r"^password = (.*)$", file, re.M)[1])
+
+    async def serves_other_ids(self):
+        return "entryUUID" in await self._file()
+
+    async def _file(self):
+        return (await self.harness.served_files())["keystone.corp.conf"].decode()
+
+    def _url(self, address):
+        return f"{self.harness.directory_url()}/{address}"
+
+    def _probe(self, target):
+        settings = Settings(address_in(target.urls), target.password.reveal())
+        if not self.responds(settings.address):
+            return ProbeResult("False", "AddressUnreachable", "connection refused")
+        if not self.works(settings):  # like OpenLDAP, which reports a locked account as a wrong password
+            return ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
+        return ProbeResult("True", "DirectoryAnswers", "bind works", user=USER)
+
+
+class Provider(Backend):
+    password = StubProvider.secret
+
+    async def populate(self):
+        await self.harness.attach(self.name, "OIDC")
+        await self.declare(Settings(ADDRESSES[0], self.password))
+
+    async def settle(self):
+        async def respond(url, **options):
+            secret = None if self.is_locked else self.password
+            return await StubProvider(secret, is_down=self.is_down or TYPO in url)(url, **options)
+
+        self.harness.provider = respond
+        await self.harness.settle()
+
+    async def declare(self, settings):
+        await self.patch(spec={"oidc": {"endpoints": {"tokenEndpoint": f"{ISSUER}/{settings.address}/token"}}})
+        await self.harness.secret("client", clientSecret=settings.password)
+
+    async def change_ids(self, is_changed):
+        rules = self.harness.rules("OIDC")
+        rules[0]["remote"][0]["type"] = "HTTP_OIDC_OID" if is_changed else "HTTP_OIDC_SUB"
+        await self.patch(spec={"mappings": rules})
+
+    async def make_unusable(self, is_unusable):
+        await self.patch(spec={"oidc": {"clientSecretRef": {"name": "absent" if is_unusable else "client"}}})
+
+    async def served(self):
+        deployment = await self.harness.get("keystone", DEPLOYMENTS)
+        files = await self.harness.files(mounted_secret(deployment, "federation-metadata"))
+        [client] = (json.loads(text) for name, text in files.items() if name.endswith("client"))
+        return Settings(address_in(files), client["client_secret"])
+
+    async def serves_other_ids(self):
+        return "HTTP_OIDC_OID" in str(self.cloud.federated.mappings)
+
+
+class PublicEndpoint(Site, InCloud):
+    resource = service.KIND.resource
+    name = "keystone"
+    has_ids = True
+
+    async def populate(self):
+        await self.declare(Settings(ADDRESSES[0]))
+
+    async def settle(self):
+        async def respond(request):
+            if self.responds(request.match_info["address"]):
+                return web.json_response({"version": {"id": "v3.14"}})
+            return web.Response(status=503 if self.is_down else 404)
+
+        balancer = web.Application()
+        balancer.router.add_get("/{address}/v3/", respond)
+        async with TestServer(balancer, host="127.0.0.1", port=stub_port("balancer")):
+            with mock.patch.object(service.checks, "_ENDPOINT_DELAY", 0):
+                await self.harness.settle()
+
+    async def declare(self, settings):
+        url = f"http://127.0.0.1:{stub_port('balancer')}/{settings.address}/v3"
+        await self.patch(spec={"bootstrap": {"publicEndpoint": url}})
+
+    async def change_ids(self, is_changed):
+        options = {"backward_compatible_ids": "false"} if is_changed else None
+        await self.patch(spec={"extraConfig": {"identity_mapping": options}})
+
+    async def make_unusable(self, is_unusable):
+        await self.patch(spec={"policyOverrides": {"configMapRef": {"name": "absent"}} if is_unusable else None})
+
+    async def served(self):
+        return Settings(address_in((await self.stored())["status"]["endpoint"]))
+
+    async def serves_other_ids(self):
+        volumes = (await self.harness.get(self.name, DEPLOYMENTS))["spec"]["template"]["spec"]["volumes"]
+        [name] = (volume["configMap"]["name"] for volume in volumes if volume["name"] == "config")
+        return "backward_compatible_ids" in str(await self.harness.get(name, CONFIG_MAPS))
+
+
+class Export(Site):
+    resource = cinder.BACKEND
+    name = "nfs-a"
+    _JOB = "cinder-volume-nfs-a-key-check"
+
+    def __init__(self, harness):
+        self.harness = harness
+        harness.held.add(self._JOB)
+
+    @classmethod
+    @asynccontextmanager
+    async def open(cls, folder):
+        async with cinder.deployed(folder, cls._prepare) as harness:
+            yield cls(harness)
+
+    @classmethod
+    async def _prepare(cls, client):
+        async with cinder.with_stub(client) as harness:
+            await harness.attach(cls.name, nfs={"server": f"{ADDRESSES[0]}.test"})
+            await harness.drive()
+
+    async def settle(self):
+        """Run the Job's own script. The last Job is deleted first, as it is a minute after a failure."""
+        harness = self.harness
+        if await harness.names(JOBS, self._JOB):
+            await harness.client.delete(JOBS, harness.key(self._JOB))
+            await harness.gone(JOBS, self._JOB)
+
+        await harness.drive()
+        if not await harness.names(JOBS, self._JOB):
+            return
+
+        command = (await harness.get(JOBS, self._JOB))["spec"]["template"]["spec"]["containers"][0]["command"]
+        with mock.patch.object(check_storage, "fault_of", self._fault):
+            objection = check_storage.main("spec.nfs", *map(json.loads, command[command.index("spec.nfs") + 1 :]))
+
+        with mock.patch.multiple(harness, held=set(), failing={self._JOB} if objection else set()):
+            await harness.drive()
+
+    async def declare(self, settings):
+        await self.patch(spec={"nfs": {"server": f"{settings.address}.test"}})
+
+    async def make_unusable(self, is_unusable):
+        await self.patch(spec={"extraOptions": {"reserved_percentage": "many"} if is_unusable else None})
+
+    async def served(self):
+        _, secrets = await self.harness.pod_inputs()
+        return Settings(address_in([secret_data({"data": data}).get("shares") for data in secrets.values()]))
+
+    def _fault(self, _field, storage):
+        return None if self.responds(address_in(storage["share"])) else Fault("NFSServerUnreachable", "timed out")
+
+
+SITES = (Directory, Provider, PublicEndpoint, Export)
