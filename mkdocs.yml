@@ -117,6 +117,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/delegatableservice.md
           - reference/common-fields.md
       - Settings:
+          - reference/held-changes.md
           - reference/risky-edits.md
           - reference/keystone-checks.md
           - reference/provider-probes.md
