@@ -15,6 +15,7 @@ from moorage.core.edits import Edit, HeldChange, held_edits, is_forced, revision
 from moorage.keystone.backend.edits import id_sources, identity_edits, renames
 from moorage.keystone.backend.federation.sidecar import federated, provider_name
 from moorage.keystone.backend.ldap.options import unreadable
+from moorage.keystone.backend.roles.desired import narrowed_groups
 from moorage.keystone.types.backend import (
     FEDERATION_OBJECTS_READY,
     Accepted,
@@ -23,7 +24,6 @@ from moorage.keystone.types.backend import (
 )
 
 from .causes import PROVIDER_REJECTS, UNREADABLE_OPTION
-from .removals import with_narrower_roles
 
 _NEVER_HELD: Final = ("keystone_ref", "domain", "type", "on_delete")
 
@@ -42,11 +42,10 @@ def gate(backend: KeystoneIdentityBackend) -> Gated:
         return Gated(backend)
     if not backend.spec.mappings:  # removing every rule disables logins, which must not wait
         previous = _with_spec(previous, previous.spec.model_copy(update={"mappings": None}))
-    if backend.spec.type == "LDAP":  # nor must the removal of a role
-        previous = _with_spec(previous, previous.spec.model_copy(update={"groups": backend.spec.groups}))
-    else:
-        previous = with_narrower_roles(previous, backend)
-    return Gated(previous, held)
+
+    # Nor must the removal of a role. A directory's groups get no new ones until its settings are in effect.
+    groups = backend.spec.groups if backend.spec.type == "LDAP" else narrowed_groups(previous.spec, backend.spec)
+    return Gated(_with_spec(previous, previous.spec.model_copy(update={"groups": groups})), held)
 
 
 def _unreadable_option(backend: KeystoneIdentityBackend) -> HeldChange | None:

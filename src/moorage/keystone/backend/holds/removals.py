@@ -5,7 +5,7 @@ from __future__ import annotations
 from moorage.keystone.backend.effects import Effect, of_rules
 from moorage.keystone.backend.federation.desired import desired_objects_of
 from moorage.keystone.backend.federation.sidecar import federated
-from moorage.keystone.backend.roles.desired import assignments_of
+from moorage.keystone.backend.roles.desired import narrowed_groups
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
 
@@ -39,22 +39,11 @@ def with_shorter_sessions(
     return with_fields(accepted, oidc=shortened) if accepted.spec.oidc else with_fields(accepted, saml=shortened)
 
 
-def with_narrower_roles(
-    accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend
-) -> KeystoneIdentityBackend:
-    if not set(assignments_of(declared.spec)) < set(assignments_of(accepted.spec)):
-        return accepted
-
-    roles = {group.name: group.role_assignments for group in declared.spec.groups or ()}
-    groups = (item.model_copy(update={"role_assignments": roles.get(item.name)}) for item in accepted.spec.groups or ())
-    return with_fields(accepted, groups=tuple(groups))
-
-
 def with_narrower_rules(
     accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend
 ) -> KeystoneIdentityBackend:
     """Rules that also add something may be meant for the new provider, and would lock out the old one's users."""
-    accepted = with_narrower_roles(accepted, declared)
+    accepted = with_fields(accepted, groups=narrowed_groups(accepted.spec, declared.spec))
     if not _claims(declared) <= _claims(accepted):
         return accepted
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from moorage.keystone.types.backend import Spec
+from moorage.keystone.types.backend import FederationGroup, Spec
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,3 +41,12 @@ def assignments_of(spec: Spec) -> tuple[Assignment, ...]:
             found.append(Assignment(group.name, item.role, project))
 
     return tuple(dict.fromkeys(found))
+
+
+def narrowed_groups(accepted: Spec, declared: Spec) -> tuple[FederationGroup, ...] | None:
+    """Return the accepted groups, with the declared roles if the edit only removes some."""
+    if not set(assignments_of(declared)) < set(assignments_of(accepted)):
+        return accepted.groups
+
+    roles = {group.name: group.role_assignments for group in declared.groups or ()}
+    return tuple(item.model_copy(update={"role_assignments": roles.get(item.name)}) for item in accepted.groups or ())
