@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 from tests.gate.sites import ADDRESSES, TYPO
 
+from moorage.app.status import state_of
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 
 
@@ -24,6 +25,8 @@ class Gate(RuleBasedStateMachine):
         self.passwords = (f"password-{number}" for number in itertools.count())
         self.served = self.declared = self.run(self.site.served())
         self.is_rejected = False
+        """None if the rules allow either outcome."""
+        self.declared_since_ready = set()
         self.awaits_consent = False
         self.has_consented = False
         self.is_unusable = False
@@ -122,7 +125,8 @@ class Gate(RuleBasedStateMachine):
     def _declare(self, **changes):
         declared = self.declared._replace(**changes)
         if declared != self.declared:
-            self.is_rejected = False
+            # A rejection is stored until the resource is Ready, so a typo that returns before then may be held again.
+            self.is_rejected = None if declared in self.declared_since_ready else False
 
         self.declared = declared
         self.run(self.site.declare(declared))
@@ -133,6 +137,10 @@ class Gate(RuleBasedStateMachine):
         before = self.served
         self.run(site.settle())
         self.served = self.run(site.served())
+
+        self.declared_since_ready.add(self.declared)
+        if state_of(self.run(site.stored())).ready:
+            self.declared_since_ready.clear()
 
         if site.works(before):
             assert site.works(self.served), "failing settings replaced working ones"

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from moorage.keystone.types.backend import FederationGroup, Spec
+from moorage.keystone.types.backend import Spec
+from moorage.keystone.types.federation import FederationGroup
 
 
 @dataclass(frozen=True, slots=True)
