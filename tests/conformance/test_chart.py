@@ -211,7 +211,10 @@ def test_image_lock_file_has_everything_that_the_operator_imports(tmp_path: Path
         [*install, "--no-deps", "--no-build-isolation", str(ROOT)],
     ):
         subprocess.run(argv, check=True, cwd=tmp_path)
-    for words in (["version"], ["crds"], ["lint", str(ROOT / "examples")]):
+
+    # The examples are alternatives, which define some of the same objects.
+    examples = sorted({str(file.parent) for file in (ROOT / "examples").rglob("*.yaml")})
+    for words in (["version"], ["crds"], ["lint", *examples]):
         subprocess.run([str(python.with_name("moorage")), *words], check=True, cwd=tmp_path, stdout=subprocess.DEVNULL)
     done = subprocess.run(
         [str(python.with_name("moorage")), "run", "--kubeconfig", "/nowhere"],
