@@ -34,6 +34,7 @@ def test_random_steps(site, examples):
         (Directory, "rotate_server_first rotate_secret_first"),
         (Provider, "mistype_address toggle_change_of_ids toggle_outage toggle_change_of_ids"),
         (Provider, "toggle_change_of_ids remove_access"),
+        (Provider, "mistype_password toggle_unusable_edit toggle_outage toggle_unusable_edit"),
         (Export, "mistype_address toggle_outage toggle_unusable_edit"),
     ],
 )

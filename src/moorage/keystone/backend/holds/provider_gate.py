@@ -58,7 +58,18 @@ async def gated(
         return inputs
     if previous_of(ctx, backend, replace(inputs, held=_CHECKING)) is None:
         return inputs  # without settings to fall back to, a hold would remove the backend
-    return replace(inputs, held=await _evaluate(ctx, backend, served, changes, revision))
+    rejection = _rejection(backend, inputs, revision)
+    return replace(inputs, held=await _evaluate(ctx, backend, served, changes, revision, rejection))
+
+
+def _rejection(backend: KeystoneIdentityBackend, inputs: RenderInputs, revision: str) -> HeldChange | None:
+    """If the declared settings are unusable, the previous Secrets are tested, which an earlier revision named."""
+    rejection = stored_rejection(backend.status, revision)
+    if rejection or isinstance(project(backend, inputs), Projected):
+        return rejection
+
+    earlier = backend.status.rejections or ()
+    return next((item.to_change() for item in earlier if item.cause == PROVIDER_REJECTS), None)
 
 
 def _changes(
@@ -101,7 +112,12 @@ def _may_be_mistyped(backend: KeystoneIdentityBackend, role: Role, served: Endpo
 
 
 async def _evaluate(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, served: Endpoints, changes: list[_Change], revision: str
+    ctx: ReconcileContext,
+    backend: KeystoneIdentityBackend,
+    served: Endpoints,
+    changes: list[_Change],
+    revision: str,
+    rejection: HeldChange | None,
 ) -> HeldChange | None:
     replaced = [change.served for change in changes]
     relevant = [item for item in served.values() if item in replaced or item.role is Role.TOKEN]
@@ -109,7 +125,6 @@ async def _evaluate(
     served_fails = any(check.fails for check in before.values())
     after = await provider.probe_declared(ctx, backend, (item.declared for item in changes), served_fails=served_fails)
 
-    rejection = stored_rejection(backend.status, revision)
     decisions = {change: _decide(change, before, after[change.declared.role], rejection) for change in changes}
     held = [change for change, decision in decisions.items() if decision is Decision.HOLD]
     if not held:
