@@ -26,6 +26,10 @@ class Unreachable(Exception):
     """No broker responds."""
 
 
+class LoginRefused(Exception):
+    """A broker refuses the user or the password."""
+
+
 def read_config(path: str) -> Any:
     conf = cfg.ConfigOpts()
     conf.register_opt(cfg.StrOpt("control_exchange", default="openstack"))
@@ -106,7 +110,7 @@ def tls_options(address: str, ca_file: str) -> dict[str, Any]:
 
 
 def broker_fault(url: str, conf: Any, ca_file: str) -> str | None:
-    """Return the objection of the first broker that responds, or raise Unreachable."""
+    """Return the objection of the first broker that responds, or raise Unreachable or LoginRefused."""
     brokers, _slash, path = url.removeprefix("rabbit://").partition("/")
     vhost, problem = unquote(path), ""
     for broker in brokers.split(","):
@@ -118,7 +122,8 @@ def broker_fault(url: str, conf: Any, ca_file: str) -> str | None:
                 fault = queue_fault(opened, conf)
                 return fault and f"broker {address} {fault}"
         except amqp.AccessRefused:
-            return f'broker {address} refuses the login of "{user}"; check the Secret in spec.messaging.secretRef'
+            message = f'broker {address} refuses the login of "{user}"; check the Secret in spec.messaging.secretRef'
+            raise LoginRefused(message) from None
         except amqp.NotAllowed:
             return f'broker {address} does not allow "{user}" on virtual host "{vhost}"; check spec.messaging.vhost'
         except ssl.SSLError as error:
@@ -133,6 +138,8 @@ def main(config_file: str, ca_file: str = "") -> str | None:
     for _ in range(ATTEMPTS):
         try:
             return broker_fault(os.environ["OS_DEFAULT__TRANSPORT_URL"], conf, ca_file)
+        except LoginRefused as error:
+            return str(error)
         except Unreachable as error:
             problem = str(error)
         time.sleep(1)

@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING or __package__:
-    from .check_broker import Unreachable, broker_fault, read_config
+    from .check_broker import LoginRefused, Unreachable, broker_fault, read_config
 else:
-    from check_broker import Unreachable, broker_fault, read_config
+    from check_broker import LoginRefused, Unreachable, broker_fault, read_config
 
 
 def main(extra: dict[str, str]) -> int | str | None:
@@ -26,9 +26,9 @@ def main(extra: dict[str, str]) -> int | str | None:
     ca_file = "ca.crt" if Path("ca.crt").exists() else Path("ca-file").read_text()
     try:
         return broker_fault(Path("url").read_text(), conf, ca_file)
-    except Unreachable as error:
+    except (LoginRefused, Unreachable) as error:
         print(error, file=sys.stderr)
-        return os.EX_TEMPFAIL
+        return os.EX_NOPERM if isinstance(error, LoginRefused) else os.EX_TEMPFAIL
 
 
 if __name__ == "__main__":

@@ -41,7 +41,9 @@ def main() -> int | str | None:
     try:
         return validate(options, Path("password").read_text(encoding="utf-8"))
     except exceptions.Unauthorized:
-        return f'{keystone} refuses the login of "{options["username"]}" to project "{options["project_name"]}"'
+        login = f'"{options["username"]}" to project "{options["project_name"]}"'
+        print(f"{keystone} refuses the login of {login}", file=sys.stderr)
+        return os.EX_NOPERM
     except (exceptions.ConnectionError, exceptions.DiscoveryFailure, exceptions.HttpServerError) as error:
         print(f"{keystone}, or its endpoint in the catalog, does not respond ({type(error).__name__})", file=sys.stderr)
         return os.EX_TEMPFAIL

@@ -48,7 +48,7 @@ def identity_tested(state: CinderState) -> RuleResult:
 
 
 def progress_of(state: CinderState, trial: Trial) -> Progress:
-    return trial.progress(state.live, state.now, state.pod_failures)
+    return trial.progress(state.live, state.now, state.pod_failures, state.trial_results)
 
 
 def identity_progress(state: CinderState) -> Progress:

@@ -41,6 +41,7 @@ from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import common_features, referenced
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 from moorage.openstack.trial.decide import served_suffix, trial_suffix
+from moorage.openstack.trial.results import reported_results
 from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, job_name
@@ -329,7 +330,9 @@ async def _with_pods(ctx: ReconcileContext, state: CinderState, secrets: Secrets
     for component, members in components.items():
         if message := (await pod_failures(ctx, state.cinder, members, (), values)).get(SERVING):
             found[component] = message
-    return replace(state, pod_failures=found, database_findings=findings(state.child(JOB, DB_CHECK), pods))
+
+    report = findings(state.child(JOB, DB_CHECK), pods)
+    return replace(state, pod_failures=found, trial_results=reported_results(pods), database_findings=report)
 
 
 def _measure(state: CinderState) -> None:

@@ -22,6 +22,7 @@ from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.database import is_move
+from moorage.openstack.trial.results import Results
 from moorage.openstack.types import Image
 from moorage.runtime.children import ChildAction, Create, Prune, Refusal, Remove
 from moorage.runtime.pipeline import Satisfied
@@ -119,6 +120,7 @@ class CinderState:
     orphans: tuple[Remove, ...] = ()
     last_purge: JsonObject | None = field(default=None, repr=False)
     pod_failures: Mapping[str, str] = field(default_factory=dict)
+    trial_results: Mapping[str, Results] = field(default_factory=dict)
     database_findings: str = ""
     health: ApiHealth | None = None
     probed: tuple[Check, ...] = ()

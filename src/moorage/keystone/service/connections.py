@@ -82,4 +82,4 @@ def held_change(state: KeystoneState) -> HeldChange | None:
 
 
 def _progress(state: KeystoneState, trial: Trial | None) -> Progress:
-    return trial.progress(state.live, state.now, state.pod_failures) if trial else Progress()
+    return trial.progress(state.live, state.now, state.pod_failures, state.trial_results) if trial else Progress()

@@ -55,6 +55,7 @@ from moorage.openstack.trial.cache import NAME as CACHE
 from moorage.openstack.trial.database import NAME as DATABASE
 from moorage.openstack.trial.database import database_trial
 from moorage.openstack.trial.decide import Live, served_suffix, trial_suffix
+from moorage.openstack.trial.results import reported_results
 from moorage.openstack.workloads import common_egress_ports
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.workload_failures import workload_failures
@@ -334,7 +335,13 @@ async def _with_pods(ctx: ReconcileContext, state: KeystoneState) -> KeystoneSta
     failures = await workload_failures(ctx, found.items, jobs, clean)
     unfinished = (pod for pod in found.items if status_of(pod).get("phase") not in ("Succeeded", "Failed"))
     report = findings(state.child(JOB, f"{state.name}-{DB_CHECK}"), found.items)
-    return replace(state, pods=tuple(unfinished), pod_failures=failures, database_findings=report)
+    return replace(
+        state,
+        pods=tuple(unfinished),
+        pod_failures=failures,
+        trial_results=reported_results(found.items),
+        database_findings=report,
+    )
 
 
 def _measure(state: KeystoneState) -> None:

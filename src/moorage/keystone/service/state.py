@@ -16,6 +16,7 @@ from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import JOB
 from moorage.openstack.trial.database import is_move
+from moorage.openstack.trial.results import Results
 from moorage.runtime.children import Create, Refusal, Remove
 from moorage.runtime.spec import Event
 
@@ -59,6 +60,7 @@ class KeystoneState:
     events: tuple[Event, ...] = ()
     namespace_terminating: bool = False
     pod_failures: Mapping[str, str] = field(default_factory=dict)
+    trial_results: Mapping[str, Results] = field(default_factory=dict)
     database_findings: str = ""
     pods: tuple[JsonObject, ...] = field(default=(), repr=False)
     features: Mapping[FeatureStep, Feature] = field(default_factory=dict, repr=False)

@@ -1,6 +1,6 @@
-"""Test new connection values, and fail if they must not replace the served ones. This runs in the service's image.
+"""Test new and served connection values, and report both results in the exit code. This runs in the service's image.
 
-Usage: python3 -c SOURCE DIRECTORY first|retry COMMAND...
+Usage: python3 -c SOURCE DIRECTORY COMMAND...
 
 The command runs in DIRECTORY/new, and after a failure in DIRECTORY/served. That second login also resets the count of
 failures by which a server locks an account.
@@ -15,6 +15,8 @@ import time
 from pathlib import Path
 
 UNREACHABLE = os.EX_TEMPFAIL
+DIGITS = {0: 0, UNREACHABLE: 2, os.EX_NOPERM: 3}
+"""The digit of `trial.results.Outcome` for each exit code of the command. Any other code has 1."""
 ATTEMPTS = 3
 TIMEOUT = 40
 
@@ -41,19 +43,15 @@ def run(command: list[str], directory: Path) -> tuple[int, str]:
     return code, cause
 
 
-def objection(command: list[str], directory: Path, *, retry: bool) -> str | None:
+def main(command: list[str], directory: Path) -> int:
     new, cause = run(command, directory / "new")
     if new == 0:
-        return None
+        return 0
 
-    # A restart of the server during a long hold must not let in values that are known to be wrong.
     served, _ = run(command, directory / "served")
-    if served == 0 or (served == UNREACHABLE and retry):
-        return cause or f"the test exited with code {new}"
-
-    print(f"The served values fail too, so the new ones may be the repair: {cause}")
-    return None
+    print(cause or f"the test exited with code {new}", file=sys.stderr)
+    return 200 + 10 * DIGITS.get(new, 1) + DIGITS.get(served, 1)
 
 
 if __name__ == "__main__":
-    sys.exit(objection(sys.argv[3:], Path(sys.argv[1]), retry=sys.argv[2] == "retry"))
+    sys.exit(main(sys.argv[2:], Path(sys.argv[1])))

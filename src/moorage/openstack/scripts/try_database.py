@@ -10,7 +10,9 @@ from typing import Any
 
 import sqlalchemy
 
-REFUSALS = ("denied", "authentication failed", "certificate", "Unknown database", "does not exist", "pg_hba.conf")
+MYSQL_LOGIN_ERRORS = (1045, 1698, 3118, 3955, 4150, 4151)
+"""A wrong password, and an account that MySQL or MariaDB has locked."""
+REFUSALS = ("denied", "certificate", "Unknown database", "does not exist", "pg_hba.conf")
 """psycopg2 has no codes for failed connections, and PyMySQL has the same one for TLS and network errors."""
 
 
@@ -33,6 +35,9 @@ def main() -> int:
         cause = getattr(error, "orig", error)
         message = " ".join(str(cause.args[-1] if cause.args else cause).split())
         print(f"database {url.host}:{url.port}: {message}", file=sys.stderr)
+
+        if any(code in MYSQL_LOGIN_ERRORS for code in cause.args) or "authentication failed" in message:
+            return os.EX_NOPERM
         return 1 if any(word in message for word in REFUSALS) else os.EX_TEMPFAIL
     return 0
 

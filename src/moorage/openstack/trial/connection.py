@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_data
 from moorage.openstack.profile import ServiceInstance
 
-_SETTINGS: Final = "settings.json"
+SETTINGS: Final = "settings.json"
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,11 @@ class Connection:
 
     @property
     def files(self) -> dict[str, bytes]:
-        return {**self.values, _SETTINGS: json.dumps(self.settings, sort_keys=True).encode()}
+        return {**self.values, SETTINGS: json.dumps(self.settings, sort_keys=True).encode()}
+
+    @property
+    def credential(self) -> tuple[bytes | None, ...]:
+        return self.values.get("username"), self.values.get("password")
 
     def changed_fields(self, before: Connection) -> tuple[str, ...]:
         secrets = (path for name, path in self.sources.items() if self.values.get(name) != before.values.get(name))
@@ -50,7 +54,7 @@ def recorded(secret: JsonObject | None) -> Connection | None:
     """Read a Secret that holds a connection's `files`."""
     values = secret_data(secret or {})
     try:
-        settings = json.loads(values.pop(_SETTINGS))
+        settings = json.loads(values.pop(SETTINGS))
     except (KeyError, ValueError):
         return None
     return Connection(settings, values)

@@ -14,26 +14,28 @@ from typing import Final, TypeAlias
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.gate import Decision
 from moorage.core.health import PROBE_AT
-from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating
-from moorage.core.outcome import Stalled, Waiting
+from moorage.core.meta import JsonObject, ResourceType, controlled_by
+from moorage.core.outcome import Waiting
 from moorage.core.secret_data import secret_bytes, secret_data
 from moorage.openstack import jobs
 from moorage.openstack.kinds import JOB, SECRET
 from moorage.openstack.profile import ServiceInstance
 from moorage.runtime.children import Create, Ensure, Remove
 
-from .connection import Connection, Unusable, files_secret, recorded
-from .job import TrialCommand, trial_template
+from .connection import SETTINGS, Connection, Unusable, files_secret, recorded
+from .job import TrialCommand, trial_job, trial_template
+from .results import Results
+from .run import Run, leftover
 
 Live: TypeAlias = Mapping[tuple[str, str], JsonObject]
 """A service's children by (kind, name)."""
 
 TESTING: Final = "TestingConnection"
 REASONS: Final = (TESTING, CHANGE_HELD_BACK)
-_JOB_REASONS: Final = jobs.JobReasons(TESTING, CHANGE_HELD_BACK, jobs.MAX_POLL)
 _REJECTION: Final = "rejection"
-"""The data key of the trial's Secret that keeps the cause of a failure while the Job is retried."""
+"""The data key of the trial's Secret that stores a rejection, beside the secret values that it applies to."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,24 +95,29 @@ class Trial:
         """The connection from which to render the children."""
         return self.served if self.served is not None and self.is_pending else self.declared
 
-    def progress(self, live: Live, now: datetime, pod_failures: Mapping[str, str]) -> Progress:
+    def progress(
+        self, live: Live, now: datetime, pod_failures: Mapping[str, str], results: Mapping[str, Results]
+    ) -> Progress:
         """Call this again after its writes, with `live` updated. `pod_failures` are messages by Job name."""
         declared = self.declared
         if isinstance(declared, Unusable):
             message = f"{self._keeps}. {declared.message}"
             held = HeldChange(declared.reason, "", message, (declared.field,)) if self.served else None
-            return Progress(self._leftovers(live), Waiting(declared.reason, declared.message, after=15), held)
+            waiting = Waiting(declared.reason, declared.message, after=15)
+            return Progress(self._remove(JOB, live), waiting, held)  # the Secret stays, with its rejection
 
         if self.served is None or not self.is_pending:
-            return Progress((*self._record(declared, live), *self._leftovers(live)))
+            return Progress((*self._record(declared, live), *self._remove(JOB, live), *self._remove(SECRET, live)))
 
         if not self._record(declared, live):  # the next reconcile renders it
             return Progress(waiting=Waiting(TESTING, f"the new {self.name} settings are accepted", after=0.1))
         if writes := self._record(self.served, live):
             return Progress(writes, self._testing)
-        return self._test(declared, self.served, live, now, pod_failures.get(self._job_name))
 
-    def _test(self, new: Connection, served: Connection, live: Live, now: datetime, failure: str | None) -> Progress:
+        run = Run(live.get((JOB.kind, self._job_name)), pod_failures.get(self._job_name), results)
+        return self._test(declared, self.served, live, now, run)
+
+    def _test(self, new: Connection, served: Connection, live: Live, now: datetime, run: Run) -> Progress:
         roles = {"new": new.files, "served": served.files}
         files = {f"{role}.{name}": value for role, found in roles.items() for name, value in found.items()}
         secret = _owned(self.instance, live, SECRET, self._suffix)
@@ -118,41 +125,34 @@ class Trial:
             return Progress((self._stage(files),), self._testing)
 
         # Each change gets a new Secret, whose UID identifies the change and reveals nothing about it.
-        if secret_data(secret, files) != files:
-            return Progress(() if is_terminating(secret) else (Remove(SECRET, secret),), self._testing)
+        tested = {name: value for name, value in files.items() if not name.endswith(SETTINGS)}
+        if secret_data(secret, tested) != tested:
+            return Progress(self._remove(SECRET, live), self._testing)
         revision = f"{self.name}-{json_digest([secret['metadata'].get('uid')])[:8]}"
 
         rejection = secret_bytes(secret, _REJECTION).decode(errors="replace")
-        template = trial_template(self.instance, self.command, self._job_name, roles, retry=bool(rejection))
-        desired = self._job(template, revision)
-        job = live.get((JOB.kind, self._job_name))
-        step = jobs.next_step(desired, job, _JOB_REASONS, now, failure)
-        if step is None or is_forced(self.annotations, revision):
+        job = self._job(roles, revision)
+        has_new_credential = new.credential != served.credential
+        step = run.advance(job, now, was_rejected=bool(rejection), has_new_credential=has_new_credential)
+        if step.decision is Decision.ROLL_OUT or is_forced(self.annotations, revision):
             return Progress(self._record(new, live), self._testing, accepts=True)
 
-        writes: tuple[Ensure | Create | Remove, ...] = (step,) if isinstance(step, Create | Remove) else ()
-        is_current = job is not None and jobs.input_hash(job) == jobs.input_hash(desired)
-        state = jobs.job_state(job) if is_current else "absent"
-        cause = rejection
-        if isinstance(step, Stalled):
-            cause = step.message
-        elif state == "running" and not writes:
-            cause = rejection or failure or ""
-        elif state == "failed":
-            cause = failure or rejection or f'see the log of Job "{self._job_name}"'
-            if cause != rejection:
-                writes = (self._stage({**files, _REJECTION: cause.encode()}),)
+        writes: tuple[Ensure | Create | Remove, ...] = step.writes
+        cause = step.cause or rejection
+        if step.decision is Decision.HOLD and cause != rejection:
+            writes = (self._stage({**files, _REJECTION: cause.encode()}),)
 
         if not cause:
             return Progress(writes, self._testing)
         held = self._held(new.changed_fields(served), revision, cause)
         return Progress(writes, Waiting(CHANGE_HELD_BACK, held.message, after=jobs.MAX_POLL), held)
 
-    def _job(self, template: JsonObject, revision: str) -> JsonObject:
-        inputs: list[object] = [revision, self.instance.image.reference, self.annotations.get(PROBE_AT, "")]
-        manifest = jobs.job(self.instance, self._suffix, inputs, template)
-        manifest["spec"] |= {"backoffLimit": 0, "activeDeadlineSeconds": 300}
-        return manifest
+    def _job(self, roles: Mapping[str, Mapping[str, bytes]], revision: str) -> JsonObject:
+        """The command is an input, because a Job of another release may complete although the settings fail."""
+        template = trial_template(self.instance, self.command, self._job_name, roles)
+        command = template["spec"]["containers"][0]["command"]
+        inputs = [revision, self.instance.image.reference, self.annotations.get(PROBE_AT, ""), command]
+        return trial_job(self.instance, self._suffix, inputs, template)
 
     def _held(self, fields: tuple[str, ...], revision: str, cause: str) -> HeldChange:
         message = (
@@ -168,16 +168,15 @@ class Trial:
         suffix = served_suffix(self.name)
         secret = _owned(self.instance, live, SECRET, suffix)
         if not connection.values:
-            return (Remove(SECRET, secret),) if secret and not is_terminating(secret) else ()
+            return leftover(SECRET, secret, self.instance.owner.uid)
 
         files = connection.files
         if secret_data(secret or {}, files) == files:
             return ()
         return (Ensure(SECRET, files_secret(self.instance, suffix, files)),)
 
-    def _leftovers(self, live: Live) -> tuple[Remove, ...]:
-        found = ((kind, _owned(self.instance, live, kind, self._suffix)) for kind in (JOB, SECRET))
-        return tuple(Remove(kind, child) for kind, child in found if child and not is_terminating(child))
+    def _remove(self, kind: ResourceType, live: Live) -> tuple[Remove, ...]:
+        return leftover(kind, live.get((kind.kind, self._job_name)), self.instance.owner.uid)
 
     @property
     def _suffix(self) -> str:

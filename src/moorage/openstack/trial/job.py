@@ -10,6 +10,7 @@ from typing import Final
 
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
+from moorage.openstack import jobs
 from moorage.openstack.pods import TMP, Volume, manage_template, secret_volume
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Deployment
@@ -22,8 +23,8 @@ _PLACEMENT: Final = ("node_selector", "tolerations", "affinity")
 class TrialCommand:
     """A command in the service's image that tests the values in its working directory.
 
-    It exits with 0 if they work, with 75 if the server is unreachable, and otherwise with 1. The last line of its
-    standard error gives the cause.
+    It exits with 0 if they work, with 75 if the server is unreachable, with 77 if it refuses the credential, and
+    otherwise with 1. The last line of its standard error gives the cause.
 
     Args:
         pods: the settings of the service's pods, whose placement the Job shares.
@@ -40,27 +41,38 @@ def script(name: str) -> tuple[str, ...]:
     return "python3", "-c", files("moorage.openstack.scripts").joinpath(name).read_text()
 
 
+def trial_job(
+    instance: ServiceInstance, suffix: str, inputs: list[object], template: JsonObject, deadline: int = 300
+) -> JsonObject:
+    manifest = jobs.job(instance, suffix, inputs, template)
+    manifest["spec"] |= {"backoffLimit": 0, "activeDeadlineSeconds": deadline}
+    return manifest
+
+
+def on_service_nodes(instance: ServiceInstance) -> ServiceInstance:
+    """Drop the placement for Jobs, whose nodes may have other routes."""
+    if instance.jobs is None:
+        return instance
+    return replace(instance, jobs=instance.jobs.model_copy(update=dict.fromkeys(_PLACEMENT)))
+
+
 def trial_template(
-    instance: ServiceInstance, command: TrialCommand, secret: str, roles: Mapping[str, Iterable[str]], *, retry: bool
+    instance: ServiceInstance, command: TrialCommand, secret: str, roles: Mapping[str, Iterable[str]]
 ) -> JsonObject:
     """Build the pod template.
 
     Args:
         roles: the names of the new and of the served files, which `secret` holds as `ROLE.NAME`.
-        retry: whether the new values were rejected before.
     """
-    if instance.jobs is not None:  # the nodes for Jobs may have other routes
-        instance = replace(instance, jobs=instance.jobs.model_copy(update=dict.fromkeys(_PLACEMENT)))
-
     values = [
         secret_volume(role, f"{_DIRECTORY}/{role}", secret, {name: f"{role}.{name}" for name in names})
         for role, names in roles.items()
     ]
     volumes = [*values, TMP, *command.volumes]
-    argv = [*script("run_trial.py"), _DIRECTORY, "retry" if retry else "first", *command.argv]
+    argv = [*script("run_trial.py"), _DIRECTORY, *command.argv]
 
     # Nothing of the service's own database connection may keep the pod from starting.
-    template = manage_template(instance, command.pods, (), ())
+    template = manage_template(on_service_nodes(instance), command.pods, (), ())
     pod = template["spec"]
     pod.pop("initContainers", None)
     pod["volumes"] = [{"name": volume.name, **volume.source} for volume in volumes]

@@ -1,0 +1,50 @@
+"""Read the results that a trial's pod reports in its exit code.
+
+The code is 0 if the declared settings pass. Otherwise its three digits are 2, the `Outcome` of the declared settings
+and that of the served ones. No signal or crash gives such a code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import IntEnum
+from itertools import product
+from typing import Final, NamedTuple
+
+from moorage.core.health import Result
+from moorage.core.meta import JsonObject, status_of, value_at
+
+
+class Outcome(IntEnum):
+    PASSED = 0
+    FAILED = 1
+    UNREACHABLE = 2
+    CREDENTIAL_REFUSED = 3
+
+    @property
+    def result(self) -> Result:
+        return Result.FAILED if self is Outcome.CREDENTIAL_REFUSED else Result[self.name]
+
+
+class Results(NamedTuple):
+    declared: Outcome
+    served: Outcome
+
+    @property
+    def exit_code(self) -> int:
+        return 0 if self.declared is Outcome.PASSED else 200 + 10 * self.declared + self.served
+
+
+_BY_EXIT_CODE: Final = {results.exit_code: results for results in map(Results._make, product(Outcome, Outcome))}
+
+
+def reported_results(pods: Iterable[JsonObject]) -> dict[str, Results]:
+    """Return the results of failed trials by the Job's UID, because the next Job has the same name."""
+    found: dict[str, Results] = {}
+    for pod in pods:
+        for container in status_of(pod).get("containerStatuses") or ():
+            code = value_at(container, "state", "terminated", "exitCode")
+            if code and code in _BY_EXIT_CODE:
+                found |= {owner["uid"]: _BY_EXIT_CODE[code] for owner in pod["metadata"].get("ownerReferences", ())}
+
+    return found
