@@ -143,3 +143,9 @@ async def test_held_address_stays_held_through_an_outage_and_a_restart(env):
 
     await verdict(env, ANSWERS)
     assert await env.served_files() != files
+
+
+async def test_verdict_fails_if_every_user_is_disabled(env):
+    env.cloud.enabled = False
+
+    assert await verdict(env) == ("Failing", "NoUsersFound")

@@ -267,3 +267,17 @@ async def test_deletion_waits_for_a_credential(env, stored):
     await env.secret("admin", password=env.cloud.password)
     await env.converge()
     assert (await env.get(), env.cloud.configs) == (None, {})
+
+
+async def test_outage_releases_only_an_edit_that_was_never_rejected(env, stored):
+    await env.edit(ldap={"url": UNREACHABLE_URL})
+    await env.converge()
+
+    env.cloud.directory_is_down = True
+    await env.edit(domain={"deletionPolicy": "Delete"})
+    await env.converge()
+    assert env.cloud.configs == stored
+
+    await env.edit(ldap={"url": "ldap://standby.test"})
+    await env.converge()
+    assert options(env)["url"] == "ldap://standby.test"

@@ -13,19 +13,31 @@ from tests.real.delegation.cloud import Cloud
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 from tests.real.keystone import PASSWORD, keystone
 
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.health import health_of
+
 pytestmark = pytest.mark.acceptance
 
 CONF = "[identity]\ndomain_configurations_from_database = true\ncaching = false\n"
 CA_FILE = "/etc/keystone/ldap-ca.pem"
 FATAL_ATTRIBUTE = "fatalAttribute"
 """The relay drops a connection that requests this attribute. Keystone requests it, and the probe does not."""
+GROUPS = "\n".join(
+    f"dn: cn={name},ou=empty,{CORP}\nobjectClass: groupOfNames\ncn: {name}\nou: {name}\n"
+    + "".join(f"member: uid={user},ou=people,{CORP}\n" for user in members)
+    for name, members in {"employees": ("u27", "u28", "u29"), "admins": ("u28", "u29")}.items()
+)
+"""No member is among the directory's first entries."""
 
 
 @pytest.fixture(scope="module", params=[30, 25])
 def site(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("trial")
     packages = RELEASES[0].keystone_packages() if request.param == 25 else None
-    with corp(folder / "ldap") as directory, keystone(folder / "keystone", conf=CONF, packages=packages) as server:
+    with (
+        corp(folder / "ldap", users=30, more_ldif=GROUPS) as directory,
+        keystone(folder / "keystone", conf=CONF, packages=packages) as server,
+    ):
         (server.folder / "etc/ldap-ca.pem").write_bytes(directory.authority.pem)
         yield SimpleNamespace(url=server.url, cloud=Cloud(server), directory=directory, release=request.param)
 
@@ -64,8 +76,8 @@ async def relay(directory):
                 writer.close()
 
 
-def log_in(site, domain):
-    user = {"name": "u0", "password": "u0-password", "domain": {"name": domain}}
+def log_in(site, domain, name="u0"):
+    user = {"name": name, "password": f"{name}-password", "domain": {"name": domain}}
     body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
     return requests.post(f"{site.url}/auth/tokens", json=body, timeout=20).status_code
 
@@ -134,3 +146,32 @@ async def test_enabled_as_text_is_rejected(env, site):
     message = (await env.condition("ConfigProjected", "flagged"))["message"]
     assert ("OSSA-2026-007" in message) == (site.release == 25), message
     assert log_in(site, "flagged") == 401
+
+
+async def test_only_an_edit_that_leaves_nobody_is_held(env, site):
+    async def hold_after(**spec):
+        await env.edit("staff", **spec)
+        await env.converge()
+        return (await env.get("staff"))["status"].get("heldChange", {}).get("message")
+
+    await env.add_ldap(
+        "staff",
+        ldap={"url": site.directory.url, "groups": {"treeDN": f"ou=empty,{CORP}"}},
+        extraOptions={"user_enabled_emulation": "true", "user_enabled_emulation_dn": f"cn=employees,ou=empty,{CORP}"},
+        groups=[{"name": "admins", "roleAssignments": [{"role": "member", "domain": True}]}],
+    )
+    await env.converge()
+    assert health_of(await env.get("staff")).verdict == "Working"
+
+    assert await hold_after(ldap={"users": {"filter": "(!(uid=u28))"}}) is None
+    assert (log_in(site, "staff", "u28"), log_in(site, "staff", "u29")) == (401, 201)
+
+    assert "no enabled member" in await hold_after(extraOptions={"group_members_are_ids": "true"})
+
+    typo = {"group_members_are_ids": None, "user_enabled_emulation_dn": f"cn=employes,ou=empty,{CORP}"}
+    assert "no enabled user" in await hold_after(extraOptions=typo)
+    assert log_in(site, "staff", "u29") == 201
+
+    await env.follow_advice(FORCE_ROLLOUT, "staff")
+    assert log_in(site, "staff", "u29") == 401
+    assert health_of(await env.get("staff")).is_failing

@@ -83,6 +83,7 @@ async def test_lockout_does_not_protect_the_stored_password(env):
     await env.converge()
     assert env.cloud.configs[env.cloud.domain_id("corp")]["ldap"]["password"] == "rotated"
 
+    env.cloud.bind_password = "rotated"  # Keystone's open connections outlast a lockout
     await env.edit(ldap={"users": {"filter": "(uid=a*)"}})
     await env.converge()
     assert await env.reason("ConfigProjected") == "ChangeHeldBack"

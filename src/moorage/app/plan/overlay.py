@@ -19,6 +19,7 @@ from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
+from moorage.keystone.backend.external.trial import TRIAL_PREFIX
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import Conflict, IdentityError, NotFound
 
@@ -105,6 +106,8 @@ class Overlay:
             return self._users(query)
         if path == "/groups" and "name" in query and self._has_new_directory(query["domain_id"]):
             return self._directory_groups(query)
+        if path.endswith("/users") and path.split("/")[2] in self.new_ids:  # the members of an assumed group
+            return {"users": [{"id": _DIRECTORY_USER_ID}]}
         if path == "/role_assignments":
             return self._role_assignments(query)
         if _is_collection(path):
@@ -179,7 +182,8 @@ class Overlay:
 
         group = (query["domain_id"], query["name"])
         id = sha256(repr(group).encode()).hexdigest()
-        self.assumed_groups.add(group)
+        if not self.names.get(query["domain_id"], "").startswith(TRIAL_PREFIX):
+            self.assumed_groups.add(group)
         self.new_ids.add(id)
         self.names[id] = query["name"]
         return {"groups": [{"id": id, "name": query["name"]}]}

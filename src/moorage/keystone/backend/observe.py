@@ -146,7 +146,7 @@ async def _with_login_check(state: BackendState) -> BackendState:
         return state
 
     try:
-        lookup = await find_user(state.identity, state.found.id, probe.user, may_list=False)
+        lookup = await find_user(state.identity, state.found.id, *probe.users, may_list=False)
     except IdentityError as error:
         return replace(state, lookup=Unknown(_with_fix(state, error)))
     return replace(state, login_check=lookup)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final
@@ -22,6 +23,7 @@ class User:
     id: str
     name: str
     enabled_is_text: bool = False
+    enabled: bool = True
 
     @property
     def is_local(self) -> bool:
@@ -78,16 +80,33 @@ class Directory:
         The sample also includes directory users who logged in earlier, even if the directory is no longer configured.
         """
         params = [("domain_id", domain), ("name", name) if name else ("limit", str(_SAMPLE))]
-        found = (await self._caller.call("GET", "/users", params=params)).get("users") or ()
-        return [
-            User(str(item.get("id")), str(item.get("name") or ""), enabled_is_text(item))
-            for item in found
-            if isinstance(item, dict)
-        ]
+        return _users(await self._caller.call("GET", "/users", params=params))
+
+    async def enabled_users(self, domain: str) -> list[User]:
+        """Return a sample. Keystone reads the whole directory for it."""
+        params = [("domain_id", domain), ("enabled", "true"), ("limit", str(_SAMPLE))]
+        return _users(await self._caller.call("GET", "/users", params=params))
+
+    async def members(self, group: str) -> list[User]:
+        """Keystone searches the directory once for each member."""
+        return _users(await self._caller.call("GET", f"/groups/{quoted(group)}/users"))
+
+    async def is_member(self, user: str, groups: Collection[str]) -> bool:
+        """Whether the user is in a group with one of these IDs."""
+        found = (await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ()
+        return any(item.get("id") in groups for item in found)
 
     async def count_groups(self, user: str) -> int:
         """Look up a user's groups, as Keystone does for every login to a project."""
         return len((await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ())
+
+
+def _users(response: JsonObject) -> list[User]:
+    return [
+        User(str(item.get("id")), str(item.get("name") or ""), enabled_is_text(item), bool(item.get("enabled", True)))
+        for item in response.get("users") or ()
+        if isinstance(item, dict)
+    ]
 
 
 def _config_path(domain: str) -> str:

@@ -18,9 +18,10 @@ from .state import (
     DirectoryState,
     RestoreConfig,
     TryConfig,
+    TryStoredConfig,
     WriteConfig,
 )
-from .trial import try_config
+from .trial import try_config, try_stored_config
 from .users import find_user
 
 
@@ -31,6 +32,8 @@ async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> 
     match plan:
         case TryConfig():
             return replace(state, external=await try_config(state, identity, directory))
+        case TryStoredConfig():
+            return replace(state, external=await try_stored_config(identity, directory))
         case DeleteTrialDomain(id):
             with suppress(NotFound):
                 await identity.directory.delete_config(id)
@@ -55,9 +58,14 @@ async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> 
 async def _write(state: BackendState, identity: Identity, directory: DirectoryState) -> DirectoryState:
     assert directory.desired is not None
     await identity.directory.replace_config(directory.domain, directory.desired.config)
-    user = directory.trial.detail if directory.trial else state.directory.user if state.directory else ""
-    lookup = None if record.may_hang(state) else await find_user(identity, directory.domain, user, may_list=not user)
-    return replace(directory, stored=directory.desired.visible, written=True, lookup=lookup)
+    written = replace(directory, stored=directory.desired.visible, written=True, trial=None, lookup=None)
+    if record.may_hang(state):
+        return written
+
+    names = state.directory.users if state.directory else ()
+    if directory.trial and directory.trial.found:
+        names = (directory.trial.detail,)
+    return replace(written, lookup=await find_user(identity, directory.domain, *names, may_list=not names))
 
 
 async def _restore(identity: Identity, directory: DirectoryState, original: JsonObject) -> None:

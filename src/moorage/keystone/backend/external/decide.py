@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from moorage.core import gate
 from moorage.core.edits import HeldChange, is_forced
+from moorage.core.health import Result
 from moorage.core.outcome import Outcome, Waiting
 from moorage.keystone.backend.adoption.decide import config_is_adoptable
 from moorage.keystone.backend.adoption.owners import domain_marking, owns_config
@@ -21,9 +23,21 @@ from moorage.keystone.types.backend import (
     LookupFailure,
 )
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
+from moorage.schema.status import stored_rejection
 
 from . import record
-from .state import IGNORED, REFUSED, UNUSABLE, ConfigPlan, DeleteTrialDomain, DirectoryState, TryConfig, WriteConfig
+from .state import (
+    IGNORED,
+    LOCKS_OUT,
+    REFUSED,
+    UNUSABLE,
+    ConfigPlan,
+    DeleteTrialDomain,
+    DirectoryState,
+    TryConfig,
+    TryStoredConfig,
+    WriteConfig,
+)
 
 ANNOUNCEMENT: Final = Waiting("WaitingForProjection", "the settings are about to be sent to Keystone", after=0.0)
 """Ends a reconcile, so that the status records the intent before anything is written."""
@@ -115,13 +129,41 @@ def config_is_written(state: BackendState) -> RuleResult:
     directory = state.external
     if directory is None or directory.desired is None or not record.needs_write(state, directory):
         return None
-    forced = is_forced(state.declared.metadata.annotations, directory.force_revision, accepts_true=True)
-    forced = forced or _replaces_password_of_locked_account(state, directory)
-    if not forced and (objection := _objection(state, directory)):
+
+    write = domain_marking(state) or WriteConfig(directory.domain)
+    if is_forced(state.declared.metadata.annotations, directory.force_revision, accepts_true=True):
+        return _announced(state, directory, write)
+    if state.directory is not None and state.directory.reason == "ProbePending":
+        return Waiting("WaitingForProjection", "the settings are being checked against the directory", after=POLL)
+
+    objection = _objection(state, directory)
+    if objection is None and directory.trial is None:
+        return _announced(state, directory, TryConfig())
+
+    rejection = stored_rejection(state.served.status, directory.force_revision, directory.desired.revision)
+    decision = gate.decide(
+        _served_result(state, directory),
+        Result.FAILED if objection else Result.PASSED,
+        was_rejected=rejection is not None,
+        is_rotation=_replaces_password_of_locked_account(state, directory),
+    )
+    if decision is gate.Decision.HOLD:
         return objection
-    if not record.recorded(state).writing or record.recorded(state).domain_id != directory.domain:
-        return ANNOUNCEMENT
-    return (domain_marking(state) or WriteConfig(directory.domain)) if forced or directory.trial else TryConfig()
+    return _announced(state, directory, TryStoredConfig() if decision is gate.Decision.WAIT else write)
+
+
+def _announced(state: BackendState, directory: DirectoryState, plan: RuleResult) -> RuleResult:
+    recorded = record.recorded(state)
+    return plan if recorded.writing and recorded.domain_id == directory.domain else ANNOUNCEMENT
+
+
+def _served_result(state: BackendState, directory: DirectoryState) -> Result:
+    """Failing settings may replace only other ones that this backend wrote: a cloud's own password would be lost."""
+    if directory.stored is None or record.recorded(state).revision is None or record.is_current(state, directory):
+        return Result.UNTESTABLE
+    if state.directory is not None and _silence_blocks(state.directory, directory):
+        return Result.UNTESTABLE
+    return directory.served or Result.PENDING
 
 
 def _replaces_password_of_locked_account(state: BackendState, directory: DirectoryState) -> bool:
@@ -134,8 +176,6 @@ def _replaces_password_of_locked_account(state: BackendState, directory: Directo
 
 
 def _objection(state: BackendState, directory: DirectoryState) -> Outcome | None:
-    if state.directory is not None and state.directory.reason == "ProbePending":
-        return Waiting("WaitingForProjection", "the settings are being checked against the directory", after=POLL)
     if state.rejection is not None and _rejection_blocks(state, directory):
         return _not_written(state, directory, UNUSABLE, state.rejection.message, POLL)
     if state.directory is not None and _silence_blocks(state.directory, directory):
@@ -179,7 +219,11 @@ def _not_written(state: BackendState, directory: DirectoryState, reason: str, wh
         f"Keystone keeps the previous configuration because the new one does not work: {why}. Fix spec.ldap or its"
         f" Secrets, or force this change with the annotation {FORCE_ROLLOUT}={directory.force_revision}"
     )
-    change = HeldChange(causes.TRIAL_FAILED, directory.force_revision, message, fields_of(state.directory))
+    assert directory.desired is not None
+    fields = fields_of(state.directory)
+    change = HeldChange(
+        causes.TRIAL_FAILED, directory.force_revision, message, fields, rejects=directory.desired.revision
+    )
     return causes.Holding(CHANGE_HELD_BACK, message, after=after, change=change)
 
 
@@ -243,6 +287,8 @@ def _delay(failure: LookupFailure) -> float:
 def _explain(state: BackendState, failure: LookupFailure) -> str:
     if failure.reason == IGNORED:
         return f"{_ignored(state)}. {_PROBE_NOW}"
+    if failure.reason == LOCKS_OUT:
+        return f"{failure.message}. {_PROBE_NOW}"
     if failure.reason == REFUSED:
         return f"Keystone does not store the configuration ({failure.message}). {_PROBE_NOW}"
     if state.directory is not None and state.directory.may_fail_logins:

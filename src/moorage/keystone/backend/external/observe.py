@@ -147,8 +147,9 @@ async def _read(
     probed = state.directory.user if state.directory else ""
     # A list can be large, so it is used only to find SQL users at first, or a name that the probe cannot supply.
     may_list = not probed or not record.recorded(state).verified
-    lookup = await find_user(identity, directory.domain, probed or known.get(key, ""), may_list=may_list)
-    if lookup.found and not probed:
+    names = state.directory.users if state.directory else ()
+    lookup = await find_user(identity, directory.domain, known.get(key, ""), *names, may_list=may_list)
+    if lookup.found:
         known[key] = lookup.detail
 
     if (lookup.found or lookup.groups_failed) and probed and state.awaits_first_file:

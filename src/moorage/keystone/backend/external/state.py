@@ -6,10 +6,12 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final, Literal, TypeAlias
 
+from moorage.core.health import Result
 from moorage.core.meta import JsonObject
 
 IGNORED: Final = "ConfigurationIgnored"
 UNUSABLE: Final = "KeystoneCannotUseDirectory"
+LOCKS_OUT: Final = "NoUsersFound"
 REFUSED: Final = "RefusedByKeystone"
 
 
@@ -21,13 +23,16 @@ class UserLookup:
         detail: the user's name if one was found, or Keystone's error.
         local_users: names of the domain's SQL users, whom an LDAP configuration would lock out.
         groups_failed: Keystone found the user, but failed to look up their groups.
+        all_disabled: Keystone uses the directory, but none of the users that it was asked for can log in.
     """
 
-    result: Literal["Found", "ConfigurationIgnored", "KeystoneCannotUseDirectory", "RefusedByKeystone"]
+    result: Literal["Found", "ConfigurationIgnored", "KeystoneCannotUseDirectory", "RefusedByKeystone", "NoUsersFound"]
     detail: str = ""
     local_users: tuple[str, ...] = ()
     groups_failed: bool = False
     enabled_is_text: bool = False
+    all_disabled: bool = False
+    user_id: str = ""
 
     @property
     def found(self) -> bool:
@@ -56,6 +61,7 @@ class DirectoryState:
         trial_domain: ID of the temporary domain, while it exists.
         lookup: None if Keystone was not asked for a user of the backend's domain.
         trial: the result in the temporary domain, if the settings were tried in this reconcile.
+        served: whether `stored` works, if that was tested in this reconcile.
         written: whether this reconcile stored `desired`.
         user_ids: Keystone's IDs for the probe's user, if a first file is about to replace an installed one.
     """
@@ -71,11 +77,17 @@ class DirectoryState:
     trial: UserLookup | None = None
     written: bool = False
     user_ids: tuple[str, ...] = ()
+    served: Result | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class TryConfig:
     """Store the desired configuration in a temporary disabled domain, and ask for a user there."""
+
+
+@dataclass(frozen=True, slots=True)
+class TryStoredConfig:
+    """Find out whether Keystone can use the directory with the settings in effect."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,4 +113,4 @@ class RestoreConfig:
     original: JsonObject
 
 
-ConfigPlan: TypeAlias = RestoreConfig | TryConfig | DeleteTrialDomain | WriteConfig | DeleteConfig
+ConfigPlan: TypeAlias = RestoreConfig | TryConfig | TryStoredConfig | DeleteTrialDomain | WriteConfig | DeleteConfig

@@ -7,17 +7,20 @@ from dataclasses import replace
 from typing import Final
 
 from moorage.core.digest import json_digest
+from moorage.core.health import Result
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.ldap.external import TIMEOUT_OPTIONS
+from moorage.keystone.backend.ldap.result import NO_ENABLED_USER, NO_MEMBER
 from moorage.keystone.backend.ldap.stored import effective_options
 from moorage.keystone.backend.ldap.target import split_urls
 from moorage.keystone.backend.ldap.variant import ENABLED_PREFIX
+from moorage.keystone.backend.roles.desired import group_names
 from moorage.keystone.backend.state import BackendState, domain_id_of
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, Refused, ServerFailed
 
-from .state import REFUSED, UNUSABLE, DesiredConfig, DirectoryState, UserLookup
-from .users import find_user
+from .state import LOCKS_OUT, REFUSED, UNUSABLE, DesiredConfig, DirectoryState, UserLookup
+from .users import ANY_NAME, find_user, finds_member
 
 TRIAL_PREFIX: Final = "moorage-trial-"
 _TRIAL_DESCRIPTION: Final = "Moorage tries LDAP settings here, and deletes this domain afterwards."
@@ -42,11 +45,41 @@ async def try_config(state: BackendState, identity: Identity, directory: Directo
         await identity.directory.replace_config(domain.id, _isolated(directory.desired))
     except (Forbidden, Refused, ServerFailed) as error:
         return replace(directory, trial_domain=domain.id, trial=UserLookup(REFUSED, str(error)))
-    user = state.directory.user if state.directory else ""
-    lookup = await find_user(identity, domain.id, user, may_list=not user)
+
+    names = state.directory.users if state.directory else ()
+    lookup = await find_user(identity, domain.id, *names, may_list=not names)
     if lookup.enabled_is_text and _changes_enabled_flag(directory.stored, directory.desired):
         lookup = UserLookup(UNUSABLE, _ENABLED_IS_TEXT)
+
+    changes_options = directory.stored not in (None, directory.desired.visible)
+    if lookup.found and changes_options and (loss := await _loss(state, identity, domain.id, lookup)):
+        lookup = UserLookup(LOCKS_OUT, loss)
     return replace(directory, trial_domain=domain.id, trial=lookup)
+
+
+async def _loss(state: BackendState, identity: Identity, trial_domain: str, tried: UserLookup) -> str:
+    """Report whom the new settings do not find. Groups that are empty with the stored settings too are no loss."""
+    if tried.all_disabled:  # only an unbounded list could show that the stored settings enable nobody either
+        return NO_ENABLED_USER
+
+    groups = group_names(state.served.spec)
+    if not groups or await finds_member(identity, trial_domain, groups, tried.user_id):
+        return ""
+
+    served = await find_user(identity, state.domain_id, tried.detail, may_list=False)
+    if served.result == UNUSABLE or await finds_member(identity, state.domain_id, groups, served.user_id):
+        return NO_MEMBER
+    return ""
+
+
+async def try_stored_config(identity: Identity, directory: DirectoryState) -> DirectoryState:
+    """Confirm a failure, because a pooled connection may only have gone stale."""
+    for _ in range(2):
+        lookup = await find_user(identity, directory.domain, ANY_NAME, may_list=False)
+        if lookup.result != UNUSABLE:
+            return replace(directory, served=Result.PASSED)
+
+    return replace(directory, served=Result.FAILED)
 
 
 def _changes_enabled_flag(stored: JsonObject | None, desired: DesiredConfig) -> bool:

@@ -7,7 +7,7 @@ from moorage.keystone.backend.external import record
 from moorage.keystone.backend.external.state import UNUSABLE, DirectoryState, UserLookup
 from moorage.keystone.backend.state import BackendState
 
-from .result import DIRECTORY_CHECK, DIRECTORY_SILENT, LOOKUP_CHECK, Impact, ProbeResult
+from .result import DIRECTORY_CHECK, DIRECTORY_SILENT, LOOKUP_CHECK, NO_ENABLED_USER, Impact, ProbeResult
 
 
 def directory_checks(state: BackendState) -> tuple[Check, ...]:
@@ -68,6 +68,8 @@ def _direct_check(state: BackendState, probed: ProbeResult) -> Check:
 
 def lookup_check(state: BackendState, lookup: UserLookup) -> Check:
     """Describe Keystone's lookup of a user and their groups, which every login to a project needs."""
+    if lookup.all_disabled:
+        return Check(LOOKUP_CHECK, Result.FAILED, "NoUsersFound", NO_ENABLED_USER)
     if lookup.found:
         return Check(LOOKUP_CHECK, Result.PASSED, "UserFound", "Keystone finds a directory user")
 

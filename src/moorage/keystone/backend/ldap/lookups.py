@@ -152,7 +152,7 @@ async def _ask(state: BackendState, probed: ProbeResult) -> tuple[UserLookup, bo
     assert state.found is not None
 
     started = time.monotonic()
-    lookup = await find_user(state.identity, state.found.id, probed.user or _ANY_NAME, may_list=False)
+    lookup = await find_user(state.identity, state.found.id, *probed.users or [_ANY_NAME], may_list=False)
     timed_out = time.monotonic() - started > _TIMED_OUT
 
     return lookup, lookup.result == UNUSABLE and (timed_out or not probed.responds)

@@ -18,6 +18,11 @@ DIRECTORY_SILENT: Final = "DirectorySilent"
 LIST_TRUNCATED: Final = "ListTruncated"
 PAGE_SIZE_REFUSED: Final = "PageSizeRefused"
 
+NO_ENABLED_USER: Final = (
+    "Keystone finds no enabled user (check spec.ldap.users, and user_enabled_* in spec.extraOptions)"
+)
+NO_MEMBER: Final = "Keystone finds no enabled member of a group in spec.groups"
+
 SETTINGS_FAULTS: Final = ("DisabledFlagIgnored", "MemberAttributeMissing", "NestingNotSupported", "ReferralsFollowed")
 """Reasons for which the directory accepts the bind and returns users, but Keystone may misread it."""
 REASONS: Final = (
@@ -76,6 +81,12 @@ class ProbeResult:
     """The earliest of all servers whose certificate was verified."""
     list_warning: str | None = field(default=None, compare=False)
     """Why the users cannot be listed: empty if they can, and None if that was not tried."""
+    other_users: tuple[str, ...] = field(default=(), compare=False, repr=False)
+
+    @property
+    def users(self) -> tuple[str, ...]:
+        """The names for which to ask Keystone, until it finds an enabled user."""
+        return (self.user, *self.other_users) if self.user else ()
 
     @property
     def is_not_connected(self) -> bool:

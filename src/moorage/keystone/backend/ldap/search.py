@@ -18,10 +18,11 @@ from .limits import limit_advice, list_limit
 from .probe_errors import DEFINITE_RESULTS, referral
 from .products import Product, read_root_entry
 from .result import Impact, ProbeResult
+from .sample import SAMPLE as SAMPLE
+from .sample import likely_enabled
 from .settings_faults import settings_faults
 from .target import Target, Tree
 
-SAMPLE: Final = 10
 _GUID_BYTES: Final = 16
 _DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
 
@@ -39,9 +40,12 @@ def search(connection: Connection, target: Target, url: str) -> ProbeResult:
         return ProbeResult("True", "DirectoryAnswers", message + _hint("users"), Impact.NO_USERS)
 
     entry = _first_user(connection, target)  # the next search replaces the response
+    names = [name.decode(errors="replace") for name in users]
+    suggested = list(likely_enabled(connection, target)) if len(users) >= SAMPLE else []
     result = replace(
         _sample_groups(connection, target, url, message),
-        user=users[0].decode(errors="replace"),
+        user=names[0],
+        other_users=(*suggested, *names[1:]),
         user_ids=_ids_of(entry, target),
     )
     if result.status != "True":

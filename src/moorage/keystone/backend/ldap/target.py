@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import Final
 
 from moorage.core.secret import SecretText
 from moorage.keystone.types.backend import Ldap, LdapGroups, LdapUsers
@@ -11,6 +12,8 @@ from moorage.keystone.types.backend import Ldap, LdapGroups, LdapUsers
 from .options import TRUE_WORDS
 from .trust import verifies_certificate
 from .variant import BindCredentials, uses_enabled_defaults
+
+_BITWISE_AND: Final = "1.2.840.113556.1.4.803"
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +36,8 @@ class Target:
         probe_at: the annotation value, which triggers a probe when it changes.
         chase_referrals: None if the option is unset.
         enabled_attribute: the declared attribute from which Keystone reads whether a user is enabled, if any.
+        enabled_filter: matches the users whom that attribute probably enables.
+        enabled_group: the DN of the group whose members are enabled, if Keystone uses one instead.
         password_source: where the credentials come from, for messages.
         ca_source: the option that provides `ca`, for the messages of a command that reads no Secret.
         tries_list: also find out whether a size limit cuts the list of users off.
@@ -63,6 +68,8 @@ class Target:
     nesting: bool = False
     page_size: int = 0
     tries_list: bool = False
+    enabled_filter: str = ""
+    enabled_group: str = ""
 
     @property
     def users(self) -> Tree:
@@ -88,6 +95,7 @@ def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, c
     ignored = [name.strip() for name in extra.get("user_attribute_ignore", "").split(",")]
     reads_enabled = "enabled" not in ignored and not _is_on(extra, "user_enabled_emulation")
     page_size = extra.get("page_size", "").strip()
+    enabled_group = extra.get("user_enabled_emulation_dn") or f"cn=enabled_users,{users.base}"
 
     return Target(
         urls=split_urls(ldap.url),
@@ -110,7 +118,22 @@ def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, c
         member_attribute=(ldap.groups.member_attribute if ldap.groups else None) or "member",
         nesting=_is_on(extra, "group_ad_nesting"),
         page_size=int(page_size) if page_size.isdecimal() else 0,
+        enabled_filter=_enabled_filter(extra) if reads_enabled else "",
+        enabled_group=enabled_group if _is_on(extra, "user_enabled_emulation") else "",
     )
+
+
+def _enabled_filter(extra: dict[str, str]) -> str:
+    attribute = extra.get("user_enabled_attribute")
+    if not attribute:
+        return ""
+    if mask := extra.get("user_enabled_mask", "").strip().lstrip("0"):
+        return f"(!({attribute}:{_BITWISE_AND}:={mask}))"
+    if _is_on(extra, "user_enabled_invert"):
+        return f"(!({attribute}=TRUE))"
+
+    is_default = extra.get("user_enabled_default", "true").lower() == "true"
+    return f"(!({attribute}=FALSE))" if is_default else f"({attribute}=TRUE)"
 
 
 def _is_on(extra: dict[str, str], option: str) -> bool:
