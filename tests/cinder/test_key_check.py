@@ -8,6 +8,7 @@ from tests.waiting import until
 
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
+from moorage.cinder.workload.scripts import script_files
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 
@@ -100,7 +101,6 @@ async def test_failed_test_is_repeated_without_clearing_the_condition(harness):
     await harness.client.patch(JOB, harness.key(CHECK), {"status": failed}, subresource="status")
     harness.held.add(CHECK)
     await until(repeated)
-    assert (await harness.get(JOB, CHECK))["spec"]["template"]["spec"]["containers"][0]["command"][-1] == "true"
     assert (await projected(harness))[1] == "CephKeyHeldBack"
     harness.held.clear()
     harness.failing.clear()
@@ -133,23 +133,45 @@ async def test_held_key_keeps_its_user_and_does_not_block_the_cinders_changes(ha
 
 
 @pytest.mark.parametrize(
-    ("diagnosis", "reason"),
+    ("diagnosis", "rejected", "reason"),
     [
-        ({"reason": "CephAuthenticationFailed"}, "ConfigProjected"),
-        ({"reason": "CephMonitorsUnreachable", "heldBack": True}, "ConfigProjected"),
-        ({"reason": "CephMonitorsUnreachable"}, "CephKeyHeldBack"),
-        ({"reason": "ServiceStarting", "heldBack": True}, "CephKeyHeldBack"),
+        ({"reason": "CephAuthenticationFailed"}, "key", "ConfigProjected"),
+        ({"reason": "CephAuthenticationFailed"}, "key and monitors", "CephKeyHeldBack"),
+        ({"reason": "CephMonitorsUnreachable", "heldBack": True}, "", "ConfigProjected"),
+        ({"reason": "CephMonitorsUnreachable", "heldBack": True}, "key", "CephKeyHeldBack"),
+        ({"reason": "CephMonitorsUnreachable"}, "", "CephKeyHeldBack"),
+        ({"reason": "ServiceStarting", "heldBack": True}, "", "CephKeyHeldBack"),
     ],
 )
-async def test_key_is_not_held_back_from_a_dead_service(harness, monkeypatch, diagnosis, reason):
+async def test_dead_service_gets_a_possible_repair_untested(harness, monkeypatch, diagnosis, rejected, reason):
     async def diagnose(_ctx, _pod, host):
         return Diagnosis.model_validate({"host": host, **diagnosis})
 
-    await store_rejected_key(harness)
+    if "monitors" in rejected:
+        await harness.edit(BACKEND, "rbd-a", rbd={"monitors": ["mistyped"]})
+    if rejected:
+        await store_rejected_key(harness)
+
     monkeypatch.setattr(health, "_diagnosis", diagnose)
     await harness.add_pod("volume", await harness.get(DEPLOYMENT, VOLUME), {"phase": "Running", "podIP": "127.0.0.1"})
-    await harness.drive()
+    await store_rejected_key(harness)
     assert (await projected(harness))[1] == reason
+
+
+async def test_job_of_the_previous_release_is_replaced_before_the_services_are(harness, monkeypatch):
+    await store_rejected_key(harness)
+    await harness.client.delete(JOB, harness.key(CHECK))
+    await harness.gone(JOB, CHECK)
+    harness.held |= {CHECK, "cinder-scheduler"}
+    await harness.drive()
+    await harness.client.patch(
+        JOB, harness.key(CHECK), {"status": finished_job_status(failed=False)}, subresource="status"
+    )
+
+    monkeypatch.setitem(script_files(), "check_storage.py", b"# the next release")
+    await harness.drive()
+
+    assert (await projected(harness))[1] == "CephKeyHeldBack"
 
 
 @pytest.mark.parametrize(("kind", "name"), [(BACKEND, "rbd-a"), (SECRET, "ceph-client-cinder")], ids=["detach", "skip"])

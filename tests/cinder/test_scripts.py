@@ -10,6 +10,7 @@ import pytest
 from moorage.cinder.scripts import broker_probe, check_storage, monitor_nfs, remove_service
 from moorage.cinder.scripts.faults import Fault, Full
 from moorage.cinder.scripts.monitor import HUNG_AFTER, Check, Monitor
+from moorage.openstack.trial.results import Outcome, Results
 
 ROW = "cinder-volume    cinder@nfs-a    nova enabled"
 NOT_FOUND = "Host not found. Failed to remove cinder-volume on cinder@nfs-a."
@@ -146,17 +147,16 @@ def test_the_broker_probe_needs_an_established_connection():
 
 
 @pytest.mark.parametrize(
-    ("new", "running", "monitors", "held"),
+    ("new", "running", "declared", "served"),
     [
-        ("", "", "other", False),
-        ("CephPoolFull", "", "same", False),
-        ("CephAccessDenied", "", "same", True),
-        ("CephAuthenticationFailed", "CephAuthenticationFailed", "same", False),
-        ("CephMonitorsUnreachable", "CephMonitorsUnreachable", "other", False),
-        ("CephMonitorsUnreachable", "CephMonitorsUnreachable", "same", True),
+        ("", "", Outcome.PASSED, Outcome.PASSED),
+        ("CephPoolFull", "", Outcome.PASSED, Outcome.PASSED),
+        ("CephAccessDenied", "", Outcome.FAILED, Outcome.PASSED),
+        ("CephAuthenticationFailed", "CephOSDsUnreachable", Outcome.CREDENTIAL_REFUSED, Outcome.UNREACHABLE),
+        ("CephMonitorsUnreachable", "CephAuthenticationFailed", Outcome.UNREACHABLE, Outcome.CREDENTIAL_REFUSED),
     ],
 )
-def test_failing_storage_settings_pass_only_if_they_may_be_the_repair(monkeypatch, new, running, monitors, held):
+def test_storage_check_reports_both_results(monkeypatch, new, running, declared, served):
     def check(settings):
         if settings.pool == "CephPoolFull":
             raise Full(settings.pool, "full", {})
@@ -164,8 +164,4 @@ def test_failing_storage_settings_pass_only_if_they_may_be_the_repair(monkeypatc
             raise Fault(settings.pool, "broken")
 
     monkeypatch.setattr(check_storage, "check_pool", check)
-    versions = ({"pool": new, "monitors": monitors}, {"pool": running, "monitors": "same"})
-    assert bool(check_storage.main("spec.rbd", *versions)) == held
-
-    is_outage = running == "CephMonitorsUnreachable"
-    assert bool(check_storage.main("spec.rbd", *versions, is_retry=True)) == (held or is_outage)
+    assert check_storage.main("spec.rbd", {"pool": new}, {"pool": running}) == Results(declared, served).exit_code

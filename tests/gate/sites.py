@@ -2,18 +2,23 @@
 
 import itertools
 import json
+import os
 import re
 from contextlib import asynccontextmanager
+from pathlib import Path
 from typing import NamedTuple
 from unittest import mock
+from urllib.parse import unquote, urlsplit
 
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 from tests.cinder import harness as cinder
+from tests.gate.jobs import expire_job, find_job, finish_job
 from tests.guarantees.keystone import InCloud
 from tests.guarantees.subject import stub_port
 from tests.keystone.external.harness import BACKENDS, NAMESPACE
 from tests.keystone.external.stub_cloud import BIND_PASSWORD, USER
+from tests.keystone.service.harness import api_server, keystone_harness
 from tests.keystone.stub_provider import ISSUER, StubProvider
 
 from moorage.cinder.scripts import check_storage
@@ -24,7 +29,8 @@ from moorage.core.secret_data import secret_data
 from moorage.keystone import service
 from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 from moorage.keystone.backend.observe_files import mounted_secret
-from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, JOBS
+from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, SECRETS
+from moorage.openstack.scripts import run_trial
 
 ADDRESSES = ("server-a", "server-b")
 TYPO = "server-x"
@@ -205,7 +211,64 @@ class PublicEndpoint(Site, InCloud):
         return "backward_compatible_ids" in str(await self.harness.get(name, CONFIG_MAPS))
 
 
-class Export(Site):
+class JobSite(Site):
+    async def settle(self):
+        """Run the Job's own script, with only the request to the server simulated."""
+        client, key = self.harness.client, Key(NAMESPACE, self._JOB)
+        await expire_job(client, key)
+        await self.harness.drive()
+
+        if job := await find_job(client, key):
+            await finish_job(client, job, await self._run(job))
+            await self.harness.drive()
+
+
+class Database(JobSite):
+    resource = service.KIND.resource
+    name = "keystone"
+    _JOB = "keystone-trial-database"
+
+    def __init__(self, harness):
+        self.harness = harness
+        harness.running = (self._JOB,)
+
+    @classmethod
+    @asynccontextmanager
+    async def open(cls, folder):
+        spec = {"database": {"host": ADDRESSES[0], "database": "keystone", "secretRef": {"name": "keystone-db"}}}
+        async with api_server(folder) as client, keystone_harness(client, NAMESPACE, spec=spec) as harness:
+            await harness.drive()
+            site = cls(harness)
+            site.password = (await site.served()).password
+            yield site
+
+    async def declare(self, settings):
+        await self.patch(spec={"database": {"host": settings.address}})
+        data = {"stringData": {"password": settings.password}}
+        await self.harness.client.patch(SECRETS, Key(NAMESPACE, "keystone-db"), data)
+
+    async def make_unusable(self, is_unusable):
+        await self.patch(spec={"database": {"secretRef": {"name": "absent" if is_unusable else "keystone-db"}}})
+
+    async def served(self):
+        return await self._settings("keystone-db-connection", "connection")
+
+    async def _settings(self, secret, key):
+        url = urlsplit(secret_data(await self.harness.client.get(SECRETS, Key(NAMESPACE, secret)))[key].decode())
+        return Settings(url.hostname, unquote(url.password))
+
+    async def _run(self, _job):
+        tested = {role: await self._settings(self._JOB, f"{role}.connection") for role in ("new", "served")}
+        with mock.patch.object(run_trial, "run", lambda _, directory: self._log_in(tested[directory.name])):
+            return run_trial.main([], Path())
+
+    def _log_in(self, settings):
+        if not self.responds(settings.address):
+            return os.EX_TEMPFAIL, "timed out"
+        return (0, "") if self.works(settings) else (os.EX_NOPERM, "access denied")
+
+
+class Export(JobSite):
     resource = cinder.BACKEND
     name = "nfs-a"
     _JOB = "cinder-volume-nfs-a-key-check"
@@ -226,23 +289,10 @@ class Export(Site):
             await harness.attach(cls.name, nfs={"server": f"{ADDRESSES[0]}.test"})
             await harness.drive()
 
-    async def settle(self):
-        """Run the Job's own script. The last Job is deleted first, as it is a minute after a failure."""
-        harness = self.harness
-        if await harness.names(JOBS, self._JOB):
-            await harness.client.delete(JOBS, harness.key(self._JOB))
-            await harness.gone(JOBS, self._JOB)
-
-        await harness.drive()
-        if not await harness.names(JOBS, self._JOB):
-            return
-
-        command = (await harness.get(JOBS, self._JOB))["spec"]["template"]["spec"]["containers"][0]["command"]
+    async def _run(self, job):
+        field, *versions = job["spec"]["template"]["spec"]["containers"][0]["command"][-3:]
         with mock.patch.object(check_storage, "fault_of", self._fault):
-            objection = check_storage.main("spec.nfs", *map(json.loads, command[command.index("spec.nfs") + 1 :]))
-
-        with mock.patch.multiple(harness, held=set(), failing={self._JOB} if objection else set()):
-            await harness.drive()
+            return check_storage.main(field, *map(json.loads, versions))
 
     async def declare(self, settings):
         await self.patch(spec={"nfs": {"server": f"{settings.address}.test"}})
@@ -258,4 +308,4 @@ class Export(Site):
         return None if self.responds(address_in(storage["share"])) else Fault("NFSServerUnreachable", "timed out")
 
 
-SITES = (Directory, Provider, PublicEndpoint, Export)
+SITES = (Directory, Provider, PublicEndpoint, Database, Export)

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 from tests.gate.model import Gate
-from tests.gate.sites import SITES, Directory, Export, Provider, PublicEndpoint
+from tests.gate.sites import SITES, Database, Directory, Export, Provider, PublicEndpoint
 
 from moorage.core.meta import key_of
 
@@ -35,6 +35,8 @@ def test_random_steps(site, examples):
         (Provider, "mistype_address toggle_change_of_ids toggle_outage toggle_change_of_ids"),
         (Provider, "toggle_change_of_ids remove_access"),
         (Provider, "mistype_password toggle_unusable_edit toggle_outage toggle_unusable_edit"),
+        (Database, "mistype_address toggle_unusable_edit toggle_outage toggle_unusable_edit"),
+        (Database, "rotate_server_first rotate_secret_first"),
         (Export, "mistype_address toggle_outage toggle_unusable_edit"),
     ],
 )

@@ -66,7 +66,7 @@ class Pod:
     def test_key(self, name, new, running, monitors=None):
         self._write("new", name, new, monitors)
         self._write("running", name, running, monitors)
-        pool = {"monitors": monitors, "user": name, "pool": name}
+        pool = {"user": name, "pool": name}
         versions = (json.dumps({**pool, "directory": f"/mnt/{role}"}) for role in ("new", "running"))
         return python(self.root, self.folder, "/opt/check_storage.py", "spec.rbd", *versions)
 
@@ -142,20 +142,20 @@ def test_wrong_key_is_not_taken_for_an_outage(cluster, pod, monitors):
     assert found["reason"] == "CephAuthenticationFailed"
 
 
-def test_new_key_passes_unless_it_would_replace_a_working_one(cluster, pod):
+def test_new_and_running_keys_are_reported(cluster, pod):
     old = pod.create("rotated")
     refused = pod.test_key("rotated", WRONG, old)
-    assert refused.returncode == 1
+    assert refused.returncode == 230
     assert refused.stderr.splitlines()[-1].startswith("Ceph rejects the key of client.rotated")
     assert not [key for key in (old, WRONG) if key in refused.stdout + refused.stderr]
     new = cluster.rotate_key("rotated")
     assert pod.test_key("rotated", new, old).returncode == 0
-    assert pod.test_key("rotated", WRONG, old).returncode == 0
+    assert pod.test_key("rotated", WRONG, old).returncode == 233
 
 
-def test_outage_keeps_the_running_key(cluster, pod):
+def test_outage_is_reported_for_both_keys(cluster, pod):
     result = pod.test_key("offline", WRONG, pod.create("offline"), [f"{cluster.address}:3301"])
-    assert result.returncode == 1
+    assert result.returncode == 222
     assert "do not respond" in result.stderr.splitlines()[-1]
 
 

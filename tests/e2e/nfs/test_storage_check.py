@@ -15,10 +15,19 @@ from moorage.cinder.workload.storage_check import KEY_CHECK, Access, StorageChan
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]
 
 
-def test_export_must_mount_and_be_writable_unless_the_running_one_fails_too(server, start_pod, tmp_path):
+def test_export_must_mount_and_be_writable(server, start_pod, tmp_path):
     def objection(*paths):
         new, running = (Access(Nfs(server=ADDRESS, path=path), "") for path in paths)
-        change = StorageChange("spec.nfs", new, running, has_new_key=False, revision="", now=datetime.now(UTC))
+        change = StorageChange(
+            "spec.nfs",
+            new,
+            running,
+            has_new_key=False,
+            revision="",
+            now=datetime.now(UTC),
+            status=cinder.status,
+            key_version="",
+        )
         job = check_job(cinder, baseline_of(rendered["Deployment", "cinder"]), None, "check", {}, change)
         return start_pod({**rendered, ("Deployment", "check"): job}, "check").output(KEY_CHECK)
 
@@ -31,4 +40,4 @@ def test_export_must_mount_and_be_writable_unless_the_running_one_fails_too(serv
     assert objection("/next", "/running") == ""
     assert "/mistyped cannot be mounted" in objection("/mistyped", "/running")
     assert "/foreign is not writable" in objection("/foreign", "/running")
-    assert objection("/mistyped", "/foreign") == ""
+    assert "/mistyped cannot be mounted" in objection("/mistyped", "/foreign")

@@ -4,13 +4,16 @@ from datetime import timedelta
 
 import pytest
 from tests.crashpoints import Fence
+from tests.gate.jobs import expire_job
 from tests.keystone.service import given
 from tests.keystone.service.harness import api_server, finished_job_status, keystone_harness
 
+from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.types.service import KIND
+from moorage.openstack.jobs import INPUT_HASH
 from moorage.openstack.kinds import DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 
 pytestmark = pytest.mark.slow
@@ -110,6 +113,28 @@ async def test_hold_lasts_until_a_retry_passes(env):
     assert ":rotated@" in str(await new_pod(env))
     assert not set(TRIALS) & (await names(env, JOB) | await names(env, SECRET))
     assert (await env.conditions())["Ready"][0] == "True"
+
+
+async def test_completed_job_of_the_previous_release_releases_no_hold(env):
+    held = await mistype(env)
+    key = Key(env.namespace, TRIALS[0])
+    await expire_job(env.client, key)
+    await env.drive()
+
+    image = (await env.client.get(JOB, key))["spec"]["template"]["spec"]["containers"][0]["image"]
+    annotations = {INPUT_HASH: json_digest([held.revision, image, ""])}
+    await env.client.patch(JOB, key, {"metadata": {"annotations": annotations}})
+
+    assert await finish_trial(env, failed=False) == held
+
+
+async def test_rejection_outlasts_an_edit_of_untested_settings(env):
+    held = await mistype(env)
+    await env.put(SECRET, given.secret("same-ca", {"ca.crt": "PEM"}))
+
+    await edit(env, database={"tls": {"caBundleSecretRef": {"name": "same-ca"}}})
+
+    assert held_change_of(await env.keystone()).revision == held.revision
 
 
 async def test_force_applies_to_one_change(env):

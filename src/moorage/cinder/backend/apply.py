@@ -11,6 +11,7 @@ from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.names import removal_annotation, removal_job
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
+from moorage.openstack.trial.run import Run
 from moorage.runtime import children
 from moorage.runtime.context import ReconcileContext
 
@@ -32,7 +33,7 @@ async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> Backe
     state = result.state
     if result.refusal is not None and plan.step == "KeyCheck" and state.storage_change is not None:
         # The service is unaffected, so this only explains why it keeps its settings.
-        state = replace(state, storage_change=replace(state.storage_change, failure=result.refusal.message))
+        state = replace(state, storage_change=replace(state.storage_change, refusal=result.refusal.message))
     elif result.refusal is not None:
         return replace(state, refusal=result.refusal)
     return replace(state, done=state.done | {plan.step})
@@ -58,8 +59,7 @@ async def _perform(ctx: ReconcileContext, state: BackendState, action: Action) -
     target = action.live if isinstance(action, children.Remove) else action.manifest
     if target["metadata"]["name"] == removal_job(state.backend.spec.cinder_ref.name, state.name):
         return replace(state, job=child)
-    change = state.storage_change and replace(state.storage_change, failure=None)  # that was about the previous Job
-    return replace(state, check_job=child, storage_change=change)
+    return replace(state, check=Run(child))
 
 
 async def _annotate_cinder(ctx: ReconcileContext, state: BackendState, job_uid: str | None) -> None:

@@ -61,7 +61,7 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
 
 def _check_storage(state: BackendState) -> Plan | None:
     if hold := storage_hold(state):
-        return state.once("KeyCheck", hold.action) if hold.action else None
+        return state.once("KeyCheck", *hold.writes)
     if state.move_wait and state.storage_change:
         return None  # without its Job, the waiting change would be tested again
     return state.once("KeyCheck", *remove_check_job(state))

@@ -5,9 +5,12 @@ from __future__ import annotations
 from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.workload import names, storage_check
+from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.cinder.workload.storage_check import Hold
 from moorage.core.conditions import find
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
+from moorage.openstack.kinds import JOB
+from moorage.openstack.trial.run import leftover
 from moorage.render.ini import read_ini
 from moorage.runtime.children import Remove
 
@@ -29,10 +32,13 @@ def storage_hold(state: BackendState) -> Hold | None:
     change = state.storage_change
     if cinder is None or change is None or state.baseline is None or change.new.secret == state.mounted_secret:
         return None
+
+    # The service may still have the scripts of another release, whose exit codes differ.
+    baseline = state.baseline.model_copy(update={"scripts": scripts_bundle(cinder).name})
     name = storage_check.job_name(names.volume_deployment(cinder.metadata.name, state.name))
     marks = labels(cinder, state.backend, storage_check.KEY_CHECK)
-    job = storage_check.check_job(cinder, state.baseline, cinder.spec.volume.deployment, name, marks, change)
-    return storage_check.hold(change, job, state.check_job)
+    job = storage_check.check_job(cinder, baseline, cinder.spec.volume.deployment, name, marks, change)
+    return storage_check.hold(change, job, state.check)
 
 
 def move_hold(state: BackendState) -> Hold | None:
@@ -85,5 +91,5 @@ def running_backend(state: BackendState) -> CinderBackend:
     return state.backend.model_copy(update={"spec": spec})
 
 
-def remove_check_job(state: BackendState) -> list[Remove]:
-    return storage_check.remove_job(state.cinder, state.check_job) if state.cinder else []
+def remove_check_job(state: BackendState) -> tuple[Remove, ...]:
+    return leftover(JOB, state.check.job, state.cinder.metadata.uid) if state.cinder else ()

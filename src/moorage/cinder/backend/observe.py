@@ -14,13 +14,14 @@ from moorage.cinder.workload import names, storage_check
 from moorage.cinder.workload.availability import is_overdue
 from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.cinder.workload.diagnosis import Diagnosis, PodReport
-from moorage.cinder.workload.failures import job_failure, list_pods, pod_failures
+from moorage.cinder.workload.failures import list_pods, observed_run, pod_failures
 from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.storage_check import Access, StorageChange
 from moorage.core import conditions
 from moorage.core.edits import is_forced
 from moorage.core.meta import JsonObject, Key, controlled_by, controller_of, status_of, text_at, value_at
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
+from moorage.openstack.trial.run import Run
 from moorage.render.bundle import Bundle
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
@@ -70,14 +71,15 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
     backend = state.backend
     namespace = cinder.metadata.namespace
     name = cinder.metadata.name
+    volume_service = names.volume_deployment(name, state.name)
     children = f"{cinder.metadata.uid}/{names.bounded(state.name)}"
 
     state = replace(
         state,
         cinder=cinder,
-        deployment=ctx.cache.get(DEPLOYMENT, Key(namespace, names.volume_deployment(name, state.name))),
+        deployment=ctx.cache.get(DEPLOYMENT, Key(namespace, volume_service)),
         job=ctx.cache.get(JOB, Key(namespace, names.removal_job(name, state.name))),
-        check_job=ctx.cache.get(JOB, Key(namespace, storage_check.job_name(names.volume_deployment(name, state.name)))),
+        check=Run(ctx.cache.get(JOB, Key(namespace, storage_check.job_name(volume_service)))),
         secrets=ctx.cache.list(SECRET, index=indices.BACKEND_CHILDREN, value=children),
     )
 
@@ -101,7 +103,8 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
         pods=await health.report(ctx, backend.key, cinder, deployment, host, selector) if deployment else PodReport(),
     )
-    state = replace(state, storage_change=await _storage_change(ctx, state, cinder))
+    if change := _storage_change(ctx, state):
+        state = replace(state, storage_change=change, check=await observed_run(ctx, cinder, state.check.job))
     return replace(state, move_wait=await _move_wait(ctx, state, cinder))
 
 
@@ -122,7 +125,7 @@ def _key_version(ctx: ReconcileContext, backend: CinderBackend) -> str:
     return text_at(key_secret, "metadata", "resourceVersion")
 
 
-async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> StorageChange | None:
+def _storage_change(ctx: ReconcileContext, state: BackendState) -> StorageChange | None:
     """Return the change that needs a test, if any."""
     backend = state.backend
     files = state.files
@@ -131,7 +134,7 @@ async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Ci
         return None
 
     running = state.mounted_files
-    if not running or not storage_check.may_work(state.pods):
+    if not running:
         return None
 
     change = StorageChange(
@@ -145,10 +148,9 @@ async def _storage_change(ctx: ReconcileContext, state: BackendState, cinder: Ci
         status=backend.status,
         key_version=_key_version(ctx, backend),
     )
-    if not change.fields or is_forced(backend.metadata.annotations, change.revision):
+    if not change.needs_test(state.pods) or is_forced(backend.metadata.annotations, change.revision):
         return None
-
-    return replace(change, failure=await job_failure(ctx, cinder, state.check_job))
+    return change
 
 
 def _baseline(ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject | None) -> Baseline | None:

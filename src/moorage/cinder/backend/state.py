@@ -17,6 +17,7 @@ from moorage.core.conditions import Condition
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.secret_data import secret_data
+from moorage.openstack.trial.run import Run
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Ensure, Project, Refusal, Remove
 from moorage.runtime.spec import Event
@@ -81,7 +82,7 @@ class BackendState:
         baseline: the image and configuration to run, or None until the Cinder has deployed its scheduler.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         storage_change: the new storage settings or key, while they need a test before the service gets them.
-        deployment, job, check_job: the objects with these children's names, owned or not.
+        deployment, job, check: the objects with these children's names, owned or not.
         secrets: every generation of the projection Secret.
         done: the steps already applied in this reconcile.
     """
@@ -99,7 +100,7 @@ class BackendState:
     host_mounts: Mapping[str, str] | None = None
     deployment: JsonObject | None = field(default=None, repr=False)
     job: JsonObject | None = field(default=None, repr=False)
-    check_job: JsonObject | None = field(default=None, repr=False)
+    check: Run = field(default_factory=Run)
     storage_change: StorageChange | None = None
     move_wait: MoveWait | None = None
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)

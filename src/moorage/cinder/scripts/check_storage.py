@@ -1,10 +1,10 @@
-"""Exit with the cause if new storage settings must not replace the running ones.
+"""Test new and running storage settings, and report both results in the exit code.
 
-Usage: check_storage.py FIELD NEW RUNNING [true], with `true` if NEW has failed before.
+Usage: check_storage.py FIELD NEW RUNNING
 
 NEW and RUNNING are JSON objects with one of these sets of keys:
 
-    directory, monitors, user, pool   a Ceph pool; the directory has `ceph.conf` and `keyring`
+    directory, user, pool             a Ceph pool; the directory has `ceph.conf` and `keyring`
     directory, share                  an NFS export that is mounted in the directory
     directory, share, options, uid    an NFS export to mount there, and the user that must be able to write
     refusal                           why the pod cannot have this export
@@ -27,7 +27,13 @@ else:
     import mount_nfs
     from faults import Facts, Fault, Full
 
-_CEPH_OUTAGES = ("CephMonitorsUnreachable", "CephOSDsUnreachable")
+_DIGITS = {
+    "CephMonitorsUnreachable": 2,
+    "CephOSDsUnreachable": 2,
+    "NFSServerUnreachable": 2,
+    monitor_ceph.KEY_REJECTED: 3,
+}
+"""The digit of `trial.results.Outcome` for each fault. Any other fault has 1."""
 
 
 def check_pool(pool: argparse.Namespace) -> None:
@@ -69,23 +75,18 @@ def fault_of(field: str, storage: Facts) -> Fault | None:
     return None
 
 
-def main(field: str, new: Facts, running: Facts, is_retry: bool = False) -> str | None:
+def digit_of(fault: Fault | None) -> int:
+    return _DIGITS.get(fault.reason, 1) if fault else 0
+
+
+def main(field: str, new: Facts, running: Facts) -> int:
     fault = fault_of(field, new)
     if fault is None:
-        return None
+        return 0
 
     previous = fault_of(field, running)
-    if previous is None:
-        return fault.message
-
-    # A restart of the server during a long hold must not let in settings that are known to be wrong.
-    if is_retry and previous.reason in (*_CEPH_OUTAGES, "NFSServerUnreachable"):
-        return fault.message
-
-    # Only other monitors can repair an outage. A wrong key would outlast it, so the running one stays.
-    if previous.reason in _CEPH_OUTAGES and new["monitors"] == running["monitors"]:
-        return fault.message
-    return None
+    print(fault.message, file=sys.stderr)
+    return 200 + 10 * digit_of(fault) + digit_of(previous)
 
 
 if __name__ == "__main__":

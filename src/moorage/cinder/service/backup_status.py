@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from moorage.cinder.workload import storage_check
 from moorage.cinder.workload.availability import STARTING, is_overdue, service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES
@@ -14,8 +12,7 @@ from moorage.core.health import Check
 from moorage.core.outcome import Stalled
 from moorage.core.remote_errors import redact
 from moorage.core.secret_data import SecretFault
-from moorage.openstack.jobs import job_state
-from moorage.openstack.kinds import DEPLOYMENT, JOB
+from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.workloads import rollout_progress
 from moorage.runtime.projection import rolled_out
 
@@ -32,13 +29,9 @@ def storage_hold(state: CinderState, files: BackupFiles) -> storage_check.Hold |
         return None
 
     name = storage_check.job_name(f"{state.name}-{BACKUP}")
-    live = state.live.get((JOB.kind, name))
-    if job_state(live) in ("running", "failed"):
-        change = replace(change, failure=state.pod_failures.get(name))
-
     labels = cinder.instance.selector(storage_check.KEY_CHECK)
     job = storage_check.check_job(cinder, state.baseline, cinder.spec.backup.deployment, name, labels, change)
-    return storage_check.hold(change, job, live)
+    return storage_check.hold(change, job, state.run_of(name))
 
 
 def missing_host_mount(state: CinderState, files: BackupFiles) -> Stalled | None:

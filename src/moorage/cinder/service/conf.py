@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import cache
-from importlib.resources import files
 from typing import Final
 
 from moorage.cinder.catalog import option_types
@@ -13,53 +11,12 @@ from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.openstack import oslo
 from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
-from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
 from . import delegation, queues
 
 Sections = dict[str, dict[str, str]]
 AUTHTOKEN: Final = "keystone_authtoken"
-_SCRIPTS: Final = (
-    "broker_probe.py",
-    "check_broker.py",
-    "check_storage.py",
-    "clone_guards.py",
-    "faults.py",
-    "keep_services.py",
-    "monitor.py",
-    "monitor_broker.py",
-    "monitor_ceph.py",
-    "monitor_cinder.py",
-    "monitor_database.py",
-    "monitor_inventory.py",
-    "monitor_moves.py",
-    "monitor_nfs.py",
-    "mount_nfs.py",
-    "move_volumes.py",
-    "register.py",
-    "remove_service.py",
-    "report_facts.py",
-    "run_api.py",
-    "run_backup.py",
-    "run_volume.py",
-    "service_guards.py",
-    "size_guards.py",
-    "sudo",
-    "try_broker.py",
-    "try_identity.py",
-    "try_image.py",
-)
-
-
-@cache
-def script_files(*optional: str) -> dict[str, bytes]:
-    return {name: files("moorage.cinder.scripts").joinpath(name).read_bytes() for name in (*_SCRIPTS, *optional)}
-
-
-def scripts_bundle(cinder: Cinder) -> Bundle:
-    scripts = script_files(delegation.SCRIPT) if cinder.spec.delegation else script_files()
-    return Bundle(f"{cinder.metadata.name}-scripts", scripts)
 
 
 def config_files(

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from moorage.cinder.types.service import Cinder, CinderSpec, Messaging, QueueType, ServiceUser
 from moorage.cinder.workload import pods
+from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
 from moorage.openstack.trial import database
@@ -16,7 +17,7 @@ from moorage.openstack.trial.decide import Live, Trial, served_connection
 from moorage.openstack.trial.job import TrialCommand
 
 from . import queues
-from .conf import AUTHTOKEN, authtoken_options, broker_ca_file, scripts_bundle
+from .conf import AUTHTOKEN, authtoken_options, broker_ca_file
 from .credentials import Credentials, Secrets, database_password_fault
 from .transport import addresses_in, read_transport, vhost_fault
 

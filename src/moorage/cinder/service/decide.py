@@ -23,6 +23,7 @@ from moorage.openstack.external.rules import feature_problem, feature_rule, is_a
 from moorage.openstack.jobs import JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.openstack.pods import API
+from moorage.openstack.trial.run import leftover
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
@@ -167,7 +168,7 @@ def backup(state: CinderState) -> RuleResult:
 
     if plan := state.once("Backup", *(Project(SECRET, item) for item in secrets), Ensure(DEPLOYMENT, deployment)):
         return plan
-    if hold and hold.action and (plan := state.once("KeyCheck", hold.action)):
+    if hold and hold.writes and (plan := state.once("KeyCheck", *hold.writes)):
         return plan
 
     held = hold and Waiting(hold.reason, hold.message, after=_POLL)
@@ -277,7 +278,7 @@ def purge(state: CinderState) -> RuleResult:
 
 def _remove_check_job(state: CinderState) -> Plan | None:
     live = state.live.get((JOB.kind, storage_check.job_name(f"{state.name}-{BACKUP}")))
-    actions = [] if state.backup_change else storage_check.remove_job(state.cinder, live)
+    actions = () if state.backup_change else leftover(JOB, live, state.uid)
     return state.once("KeyCheck", *actions) if actions else None
 
 

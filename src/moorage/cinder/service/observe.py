@@ -216,7 +216,7 @@ def _with_backup_change(
     if not isinstance(declared, BackupFiles) or name == declared.bundle.name:
         return state
     secret = ctx.cache.get(SECRET, Key(state.cinder.metadata.namespace, name))
-    if secret is None or not controlled_by(secret, state.uid) or not storage_check.may_work(state.backup_pod):
+    if secret is None or not controlled_by(secret, state.uid):
         return state
 
     target = declared.target
@@ -242,7 +242,7 @@ def _with_backup_change(
         status=state.cinder.status.backup_target or state.cinder.status,
         key_version=key_version,
     )
-    if not change.fields or is_forced(resource.metadata.annotations, change.revision):
+    if not change.needs_test(state.backup_pod) or is_forced(resource.metadata.annotations, change.revision):
         return state
 
     return replace(state, backup_change=change, held_backup=held)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
+from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
@@ -17,7 +18,7 @@ from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project
 
 from . import delegation
-from .conf import config_files, scripts_bundle
+from .conf import config_files
 from .connections import BROKER, Trials
 from .credentials import POLL, Credentials, Secrets
 

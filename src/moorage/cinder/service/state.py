@@ -23,6 +23,7 @@ from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.database import is_move
 from moorage.openstack.trial.results import Results
+from moorage.openstack.trial.run import Run
 from moorage.openstack.types import Image
 from moorage.runtime.children import ChildAction, Create, Prune, Refusal, Remove
 from moorage.runtime.pipeline import Satisfied
@@ -182,6 +183,9 @@ class CinderState:
     def once(self, step: Step, *actions: Action) -> Plan | None:
         """Plan a step unless this reconcile has applied it. Its actions write only what differs."""
         return None if step in self.done else Plan(step, actions)
+
+    def run_of(self, job_name: str) -> Run:
+        return Run(self.live.get((JOB.kind, job_name)), self.pod_failures.get(job_name), self.trial_results)
 
     def job_step(self, step: Step, job: JsonObject, reasons: JobReasons) -> Plan | Waiting | Stalled | None:
         """Return what remains to be done for a Job, or None once it has completed."""

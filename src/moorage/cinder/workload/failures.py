@@ -14,6 +14,8 @@ from moorage.kube.errors import Forbidden
 from moorage.openstack.database import CONNECTION_SECRET
 from moorage.openstack.jobs import unfinished_jobs
 from moorage.openstack.kinds import POD, SECRET
+from moorage.openstack.trial.results import reported_results
+from moorage.openstack.trial.run import Run
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.workload_failures import workload_failures
 
@@ -43,16 +45,18 @@ async def pod_failures(
     return await workload_failures(ctx, pods, unfinished_jobs(jobs), lambda text: redact(text, secrets))
 
 
-async def job_failure(ctx: ReconcileContext, cinder: Cinder, job: JsonObject | None) -> str | None:
-    """Return why one unfinished Job failed or cannot run, if the operator may list pods."""
+async def observed_run(ctx: ReconcileContext, cinder: Cinder, job: JsonObject | None) -> Run:
+    """Read the pod of a trial's unfinished Job, if the operator may list pods."""
     if job is None or not unfinished_jobs([job]):
-        return None
+        return Run(job)
     try:
         pods = await list_pods(ctx, cinder, job["spec"]["template"]["metadata"]["labels"])
     except Forbidden:
-        return None
+        return Run(job)
+
     own = [pod for pod in pods if controlled_by(pod, job["metadata"]["uid"])]
-    return (await pod_failures(ctx, cinder, own, [job])).get(job["metadata"]["name"])
+    failures = await pod_failures(ctx, cinder, own, [job])
+    return Run(job, failures.get(job["metadata"]["name"]), reported_results(own))
 
 
 def confidential_values(secret: JsonObject | None) -> list[str]:

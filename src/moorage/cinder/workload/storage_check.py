@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
@@ -16,11 +16,12 @@ from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange
-from moorage.core.meta import JsonObject, controlled_by, is_terminating
-from moorage.core.outcome import Stalled, Waiting
-from moorage.openstack import jobs
-from moorage.openstack.kinds import JOB
+from moorage.core.gate import Decision, decide
+from moorage.core.health import Result
+from moorage.core.meta import JsonObject
 from moorage.openstack.pods import manage_template, secret_volume
+from moorage.openstack.trial.job import on_service_nodes, trial_job
+from moorage.openstack.trial.run import Run
 from moorage.openstack.types import Deployment
 from moorage.runtime.children import Create, Remove
 from moorage.schema.model import Resource
@@ -38,8 +39,6 @@ CHECKING_STORAGE: Final = "CheckingStorage"
 STORAGE_HELD_BACK: Final = "StorageHeldBack"
 HELD_BACK: Final = (KEY_HELD_BACK, STORAGE_HELD_BACK)
 HOLD_REASONS: Final = (CHECKING_KEY, CHECKING_STORAGE, *HELD_BACK)
-_KEY_REASONS: Final = jobs.JobReasons(running=CHECKING_KEY, failed=KEY_HELD_BACK, poll=jobs.MAX_POLL)
-_STORAGE_REASONS: Final = jobs.JobReasons(running=CHECKING_STORAGE, failed=STORAGE_HELD_BACK, poll=jobs.MAX_POLL)
 _DIRECTORY: Final = "/etc/ceph-keys"
 _TESTED_FIELDS: Final = ("monitors", "user", "pool", "server", "path", "mountOptions")
 
@@ -62,7 +61,7 @@ class StorageChange:
         path: the field with the storage's settings.
         revision: the value of the annotation that skips the test.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
-        failure: why the Job's pod failed or cannot run.
+        refusal: why the API server refused the Job.
         status: has the earlier rejections.
         key_version: that of the Secret with the new key.
     """
@@ -76,7 +75,7 @@ class StorageChange:
     status: GatedStatus = field(repr=False)
     key_version: str
     host_mounts: Mapping[str, str] | None = None
-    failure: str | None = None
+    refusal: str = ""
 
     @property
     def settings(self) -> str:
@@ -88,7 +87,7 @@ class StorageChange:
     def rejection(self) -> str:
         """The stored message of this change's hold, if it has failed a test before."""
         stored = stored_rejection(self.status, self.revision, self.settings)
-        return stored.message if stored else ""
+        return stored.message if stored and stored.cause in HELD_BACK else ""
 
     @property
     def fields(self) -> tuple[str, ...]:
@@ -111,19 +110,32 @@ class StorageChange:
         paths = {f"{self.path}.{name}": name for name in _TESTED_FIELDS}
         return {path: running[paths[path]] for path in self.fields if path in paths}
 
+    def needs_test(self, report: PodReport) -> bool:
+        """The monitor tests the running settings all the time, which may decide the change without a Job."""
+        if not self.fields:
+            return False
+
+        # Whether the server accepts or refuses a new key, it replaces a refused one.
+        is_key_refused = report.diagnosis is not None and report.diagnosis.reason == "CephAuthenticationFailed"
+        is_rotation = is_key_refused and self.fields == (f"{self.path}.keySecretRef",)
+
+        served = Result.FAILED if is_key_refused or _never_started(report) else Result.PENDING
+        decision = decide(served, Result.PENDING, was_rejected=bool(self.rejection), is_rotation=is_rotation)
+        return decision is not Decision.ROLL_OUT
+
 
 @dataclass(frozen=True, slots=True)
 class Hold:
     """The service keeps its running settings for now.
 
     Args:
-        action: the write that advances the test, if any.
+        writes: those that advance the test.
         change: None until the first test has a result.
     """
 
     reason: str
     message: str
-    action: Create | Remove | None = field(default=None, repr=False)
+    writes: tuple[Create | Remove, ...] = field(default=(), repr=False)
     change: HeldChange | None = None
 
 
@@ -137,17 +149,9 @@ def job_name(deployment: str) -> str:
     return names.bounded(f"{deployment}-{KEY_CHECK}")
 
 
-def may_work(report: PodReport) -> bool:
-    """Whether the running settings may work. Otherwise new ones have nothing to break, and need no test.
-
-    A pod that is being replaced or fails for another cause counts, or any restart would let a rejected key in.
-    """
+def _never_started(report: PodReport) -> bool:
     diagnosis = report.diagnosis
-    if diagnosis is None:
-        return True
-
-    never_started = diagnosis.held_back and diagnosis.reason != "ServiceStarting"
-    return diagnosis.reason != "CephAuthenticationFailed" and not never_started
+    return diagnosis is not None and diagnosis.held_back and diagnosis.reason != "ServiceStarting"
 
 
 def check_job(
@@ -166,10 +170,7 @@ def check_job(
         if isinstance(item.storage, CephPool)
     ]
 
-    instance = pods.instance_of(cinder, baseline)
-    if instance.jobs is not None:  # the nodes for Jobs may have no route to Ceph
-        unplaced = instance.jobs.model_copy(update=dict.fromkeys(("node_selector", "tolerations", "affinity")))
-        instance = replace(instance, jobs=unplaced)
+    instance = on_service_nodes(pods.instance_of(cinder, baseline))
     template = manage_template(instance, pods.with_defaults(settings), [*pods.volumes(baseline), *keys], ())
     del template["spec"]["initContainers"]  # the database is not needed
 
@@ -186,24 +187,15 @@ def check_job(
     elif shares:
         exports.allow_mounting(template)
 
-    manifest = jobs.job(instance, KEY_CHECK, [json_digest(template)], template)
-    if change.rejection:  # after the hashes, so that a failure does not replace the Job at once
-        command.append("true")
-
+    manifest = trial_job(instance, KEY_CHECK, [json_digest(template)], template)
     manifest["metadata"]["name"] = name
     manifest["metadata"]["labels"] |= labels
-    manifest["spec"] |= {"backoffLimit": 0, "activeDeadlineSeconds": 300}
     return manifest
 
 
 def _argument(role: str, storage: CephPool | Nfs, host_mounts: Mapping[str, str] | None) -> JsonObject:
     if isinstance(storage, CephPool):
-        return {
-            "directory": f"{_DIRECTORY}/{role}",
-            "monitors": storage.monitors,
-            "user": storage.user,
-            "pool": storage.pool,
-        }
+        return {"directory": f"{_DIRECTORY}/{role}", "user": storage.user, "pool": storage.pool}
 
     export = {"directory": exports.mount_point(storage.share), "share": storage.share}
     if host_mounts is None:
@@ -211,33 +203,24 @@ def _argument(role: str, storage: CephPool | Nfs, host_mounts: Mapping[str, str]
     return export if storage.share in host_mounts else {"refusal": exports.one_machine_advice(storage.share)}
 
 
-def hold(change: StorageChange, desired: JsonObject, live: JsonObject | None) -> Hold | None:
+def hold(change: StorageChange, desired: JsonObject, run: Run) -> Hold | None:
     """Return None once the new settings may be used."""
-    reasons = _KEY_REASONS if change.has_new_key else _STORAGE_REASONS
-    step = jobs.next_step(desired, live, reasons, change.now, change.failure)
-    if step is None:
+    step = run.advance(desired, change.now, was_rejected=bool(change.rejection), has_new_credential=change.has_new_key)
+    if step.decision is Decision.ROLL_OUT:
         return None
 
-    action = step if isinstance(step, Create | Remove) else None
     subject = f"the change of {', '.join(change.fields)}"
-    held = f"the service keeps its settings instead of {subject}"
-    force = f"To skip the test, set the annotation {FORCE_ROLLOUT}={change.revision}"
+    message = change.rejection
+    if cause := change.refusal or step.cause:
+        message = (
+            f"the service keeps its settings instead of {subject}: {cause}. The test is repeated every minute."
+            f" To skip the test, set the annotation {FORCE_ROLLOUT}={change.revision}"
+        )
 
-    if change.failure and not isinstance(step, Remove):  # a Job that is being removed may have tested another change
-        message = f"{held}: {change.failure}. The test is repeated every minute. {force}"
-    elif isinstance(step, Waiting | Stalled) and step.reason == reasons.failed:
-        message = f"{held}: {step.message}. {force}"
-    elif change.rejection:
-        message = change.rejection  # a retry does not clear the result
-    else:
-        return Hold(reasons.running, f'Job "{desired["metadata"]["name"]}" is testing {subject}', action)
+    if not message:
+        reason = CHECKING_KEY if change.has_new_key else CHECKING_STORAGE
+        return Hold(reason, f'Job "{desired["metadata"]["name"]}" is testing {subject}', step.writes)
 
-    reported = HeldChange(reasons.failed, change.revision, message, change.fields, change.in_effect, change.settings)
-    return Hold(reasons.failed, message, action, reported)
-
-
-def remove_job(cinder: Cinder, live: JsonObject | None) -> list[Remove]:
-    """Delete the Job once no change waits, so that its result is never applied to a later change."""
-    if live is None or is_terminating(live) or not controlled_by(live, cinder.metadata.uid):
-        return []
-    return [Remove(JOB, live)]
+    reason = KEY_HELD_BACK if change.has_new_key else STORAGE_HELD_BACK
+    held = HeldChange(reason, change.revision, message, change.fields, change.in_effect, change.settings)
+    return Hold(reason, message, step.writes, held)

@@ -5,33 +5,32 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.cinder.service.manifests import DB_SYNC
+from moorage.cinder.service.render import SharedObjects
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.cinder.workload import pods
 from moorage.cinder.workload.names import BACKUP
-from moorage.core.digest import json_digest
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
-from moorage.core.meta import JsonObject, is_terminating, value_at
-from moorage.core.outcome import Stalled, Waiting
+from moorage.core.meta import JsonObject, value_at
+from moorage.core.outcome import Waiting
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
-from moorage.runtime.children import Remove
+from moorage.openstack.trial.job import trial_job
+from moorage.openstack.trial.run import Step, leftover
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 from .candidate import TRIAL, Candidate
 
 TESTING: Final = "TestingImage"
-_REASONS: Final = jobs.JobReasons(TESTING, CHANGE_HELD_BACK, jobs.MAX_POLL)
 _NO_DRIVER: Final = "ImageMissingDriverDependencies"
 
 
-def next_step(state: CinderState, candidate: Candidate) -> Plan | Waiting | Stalled:
+def next_step(state: CinderState, candidate: Candidate) -> Plan | Waiting:
     sync = state.owned(JOB, DB_SYNC)
     if jobs.job_state(sync) == "running" and value_at(sync, "status", "ready"):
         return Waiting(TESTING, "the image is tested once the schema migration has ended", after=jobs.MAX_POLL)
 
-    step = state.job_step("Database", _job(state, candidate), _REASONS)
-    if isinstance(step, Plan | Stalled):
-        return step
+    if writes := _advance(state, candidate).writes:
+        return Plan("Database", writes)
     if held := held_image(state):
         return Waiting(CHANGE_HELD_BACK, held.message, after=jobs.MAX_POLL)
 
@@ -45,10 +44,8 @@ def retried(state: CinderState) -> RuleResult:
     if candidate is not None:
         return next_step(state, candidate) if candidate.fallback else NOT_APPLICABLE
 
-    job = state.owned(JOB, TRIAL)
-    if job is None or is_terminating(job) or state.is_changing_image:
-        return NOT_APPLICABLE
-    return Plan("Database", (Remove(JOB, job),))
+    writes = leftover(JOB, state.child(JOB, TRIAL), state.uid)
+    return Plan("Database", writes) if writes and not state.is_changing_image else NOT_APPLICABLE
 
 
 def held_image(state: CinderState) -> HeldChange | None:
@@ -57,7 +54,7 @@ def held_image(state: CinderState) -> HeldChange | None:
         return None
 
     message = candidate.rejection  # a retry does not clear the result
-    if cause := _failure(state, candidate):
+    if isinstance(state.rendered, SharedObjects) and (cause := _advance(state, candidate).cause):
         message = (
             f"image {candidate.image.reference} is not rolled out, because it has not passed its test: {cause}."
             " The test is repeated every minute. Fix or revert spec.image, or force the change with the annotation"
@@ -68,18 +65,10 @@ def held_image(state: CinderState) -> HeldChange | None:
     return HeldChange("TrialFailed", candidate.revision, message, ("spec.image",), rejects=candidate.revision)
 
 
-def _failure(state: CinderState, candidate: Candidate) -> str | None:
-    job = state.owned(JOB, TRIAL)
-    if job is None or jobs.input_hash(job) != json_digest(candidate.inputs):
-        return None
-
-    name = job["metadata"]["name"]
-    phase = jobs.job_state(job)
-    if phase == "failed" and not candidate.rejection:
-        return state.pod_failures.get(name, f'see the log of Job "{name}"')
-
-    # The failures that were observed before this Job was created belong to its predecessor.
-    return state.pod_failures.get(name) if phase != "ending" and job.get("status") else None
+def _advance(state: CinderState, candidate: Candidate) -> Step:
+    """The Job does not test the running image. A migration cannot be undone, so no failing image is a repair."""
+    run = state.run_of(f"{state.name}-{TRIAL}")
+    return run.advance(_job(state, candidate), state.now, was_rejected=bool(candidate.rejection))
 
 
 def _job(state: CinderState, candidate: Candidate) -> JsonObject:
@@ -87,9 +76,7 @@ def _job(state: CinderState, candidate: Candidate) -> JsonObject:
     command = pods.script("try_image.py", pods.CONFIG_FILE, *_drivers(state))
     template["spec"]["containers"][0] |= {"name": "trial", "command": command}
 
-    manifest = jobs.job(state.cinder.instance, TRIAL, candidate.inputs, template)
-    manifest["spec"] |= {"backoffLimit": 0, "activeDeadlineSeconds": 900}  # this includes pulling the image
-    return manifest
+    return trial_job(state.cinder.instance, TRIAL, candidate.inputs, template, deadline=900)  # includes the pull
 
 
 def _drivers(state: CinderState) -> list[str]:

@@ -1,0 +1,52 @@
+"""Bundle the scripts that a Cinder's pods mount."""
+
+from __future__ import annotations
+
+from functools import cache
+from importlib.resources import files
+from typing import Final
+
+from moorage.cinder.types.service import Cinder
+from moorage.render.bundle import Bundle
+
+FILTER_SCRIPT: Final = "install_filter.py"
+_SCRIPTS: Final = (
+    "broker_probe.py",
+    "check_broker.py",
+    "check_storage.py",
+    "clone_guards.py",
+    "faults.py",
+    "keep_services.py",
+    "monitor.py",
+    "monitor_broker.py",
+    "monitor_ceph.py",
+    "monitor_cinder.py",
+    "monitor_database.py",
+    "monitor_inventory.py",
+    "monitor_moves.py",
+    "monitor_nfs.py",
+    "mount_nfs.py",
+    "move_volumes.py",
+    "register.py",
+    "remove_service.py",
+    "report_facts.py",
+    "run_api.py",
+    "run_backup.py",
+    "run_volume.py",
+    "service_guards.py",
+    "size_guards.py",
+    "sudo",
+    "try_broker.py",
+    "try_identity.py",
+    "try_image.py",
+)
+
+
+@cache
+def script_files(*optional: str) -> dict[str, bytes]:
+    return {name: files("moorage.cinder.scripts").joinpath(name).read_bytes() for name in (*_SCRIPTS, *optional)}
+
+
+def scripts_bundle(cinder: Cinder) -> Bundle:
+    scripts = script_files(FILTER_SCRIPT) if cinder.spec.delegation else script_files()
+    return Bundle(f"{cinder.metadata.name}-scripts", scripts)
