@@ -1791,6 +1791,48 @@ spec:
                       type: string
                     description: The address that each check last reached. Its silence is a failure, and that of any other
                       is unknown.
+                  refusals:
+                    type: array
+                    items:
+                      type: object
+                      description: A login that is not repeated for a while, so that its account is not locked.
+                      properties:
+                        name:
+                          type: string
+                          description: What needs the login.
+                        revision:
+                          type: string
+                          description: Identifies the credential. Another one is tried at once.
+                        count:
+                          type: integer
+                          format: int32
+                          description: Number of consecutive refusals.
+                        retryAt:
+                          type: string
+                          description: Earliest time of the next attempt.
+                          format: date-time
+                        probeAt:
+                          type: string
+                          description: Value of the moorage.internal/probe-at annotation at the last attempt.
+                        reason:
+                          type: string
+                          description: The cause, as one CamelCase word.
+                        message:
+                          type: string
+                          description: The cause, in words.
+                        target:
+                          type: string
+                          description: The address that was tried.
+                        nextCommand:
+                          type: string
+                          description: A command that shows more.
+                      required:
+                      - name
+                      - revision
+                      - count
+                      - retryAt
+                      - reason
+                    description: Refused logins, and when each is tried again.
                 required:
                 - verdict
                 - reason
@@ -2020,6 +2062,48 @@ spec:
                           type: string
                         description: The address that each check last reached. Its silence is a failure, and that of any other
                           is unknown.
+                      refusals:
+                        type: array
+                        items:
+                          type: object
+                          description: A login that is not repeated for a while, so that its account is not locked.
+                          properties:
+                            name:
+                              type: string
+                              description: What needs the login.
+                            revision:
+                              type: string
+                              description: Identifies the credential. Another one is tried at once.
+                            count:
+                              type: integer
+                              format: int32
+                              description: Number of consecutive refusals.
+                            retryAt:
+                              type: string
+                              description: Earliest time of the next attempt.
+                              format: date-time
+                            probeAt:
+                              type: string
+                              description: Value of the moorage.internal/probe-at annotation at the last attempt.
+                            reason:
+                              type: string
+                              description: The cause, as one CamelCase word.
+                            message:
+                              type: string
+                              description: The cause, in words.
+                            target:
+                              type: string
+                              description: The address that was tried.
+                            nextCommand:
+                              type: string
+                              description: A command that shows more.
+                          required:
+                          - name
+                          - revision
+                          - count
+                          - retryAt
+                          - reason
+                        description: Refused logins, and when each is tried again.
                     required:
                     - verdict
                     - reason

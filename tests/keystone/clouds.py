@@ -8,7 +8,16 @@ from datetime import UTC, datetime, timedelta
 
 from tests.crashpoints import cached_context
 from tests.e2e.example import NO_SCHEDULED_WORK
-from tests.keystone.external.harness import BACKENDS, CLOUDS, LOOPBACK, NAMESPACE, REFERENCE, Harness, prepare
+from tests.keystone.external.harness import (
+    BACKENDS,
+    CLOUDS,
+    LOOPBACK,
+    NAMESPACE,
+    REFERENCE,
+    Harness,
+    prepare,
+    probing_with,
+)
 from tests.keystone.external.stub_cloud import USER, StubCloud
 from tests.keystone.service import federated, given
 from tests.keystone.service.federated_steps import SPEC
@@ -19,7 +28,6 @@ from moorage.apiserver.patch import merge_patch
 from moorage.core.meta import key_of
 from moorage.http.ssrf import FetchFailed
 from moorage.keystone import backend, external, service
-from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.backend.observe_files import mounted_secret
 from moorage.keystone.backend.state import ProbeResult
 from moorage.keystone.service.controller import build_controller
@@ -105,11 +113,13 @@ class Cloud(Harness):
         resolver = LoopbackResolver(self.cloud.port)
         cluster = KeystoneHarness(self.client, self.cloud, NAMESPACE)
 
-        async with cached_context(self.client, controllers, resolver=resolver, allowed=LOOPBACK) as ctx:
+        async with (
+            cached_context(self.client, controllers, resolver=resolver, allowed=LOOPBACK) as ctx,
+            probing_with(self.probe or _directory_answers),
+        ):
             ctx.clock = lambda: datetime.now(UTC) + timedelta(minutes=1)  # past the batching of rollouts
             ctx.http.fetch = self._fetch
             ctx.http.send = self.provider or ctx.http.send
-            caches_of(ctx).probes._work = caches_of(ctx).mounted_probes._work = self.probe or _directory_answers
 
             for _ in range(20):
                 writes = ctx.client.writes

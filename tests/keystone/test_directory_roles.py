@@ -326,7 +326,20 @@ async def test_failed_lookup_revokes_nothing_and_backs_off(env):
         env.cloud.failures.clear()
         await env.edit(annotations={PROBE_AT: "now"})
         await converge()
-        assert len(group_requests(env)) == 3 + len(BOTH)
+        assert len(group_requests(env)) == 3 + 2 * len(BOTH)  # clearing the stored refusal takes a second round
+
+
+@pytest.mark.parametrize(("status", "is_retried"), [(500, False), (502, True)])
+async def test_only_a_possible_failed_bind_pauses_lookups_through_a_restart(env, status, is_retried):
+    env.cloud.fail("GET /v3/groups", status, times=-1)
+    async with env.operator() as converge:
+        await converge()
+        env.cloud.requests.clear()
+        await converge()
+        assert bool(group_requests(env)) == is_retried
+
+    await env.converge()
+    assert bool(group_requests(env)) == is_retried
 
 
 async def test_removal_is_applied_although_a_lookup_fails(env):
@@ -384,9 +397,11 @@ async def test_deletion_waits_for_the_directory_while_the_file_is_installed(env)
     await env.delete()
     await env.settle()
     assert "waiting to revoke 2 role assignments" in (await env.condition("Ready"))["message"]
+    await env.settle()
     assert env.cloud.failed_binds == 1
 
     env.cloud.files.clear()
+    await env.edit(annotations={PROBE_AT: "uninstalled"})
     await env.settle()
     assert (await env.get(), granted(env)) == (None, set())
 

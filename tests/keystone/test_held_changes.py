@@ -30,7 +30,6 @@ from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend import CONTROLLER, KIND
-from moorage.keystone.backend.ldap import probe as directory
 from moorage.keystone.backend.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -105,7 +104,7 @@ class HoldHarness:
 
 @pytest.fixture
 async def env(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[HoldHarness]:
-    monkeypatch.setattr(directory, "WAIT_SECONDS", 30)
+    monkeypatch.setattr("moorage.runtime.probes.WAIT_SECONDS", 30)
     spec = {"networkPolicy": {"ingress": [{"podSelector": {}}]}}
     with corp(tmp_path / "slapd") as slapd:
         async with (
@@ -263,13 +262,13 @@ async def test_the_mounted_password_is_read_back_exactly(env: HoldHarness, passw
 
 async def test_a_change_waits_for_a_slow_probe(env: HoldHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     release, woken, bind = threading.Event(), asyncio.Event(), ldap3.Connection.bind
-    monkeypatch.setattr(directory, "WAIT_SECONDS", 0)
+    monkeypatch.setattr("moorage.runtime.probes.WAIT_SECONDS", 0)
     monkeypatch.setattr(ldap3.Connection, "bind", lambda *args, **options: release.wait(30) and bind(*args, **options))
     await env.edit(users={"filter": "(uid=u1)"})
     async with env.operator() as ctx:
         ctx.wakers[KEYSTONE.resource] = lambda _key, _after: woken.set()
         assert (await env.reconcile(ctx))["ConfigProjected"] == "False/WaitingForProjection"
-        ctx.probes.stop()  # the Keystone's own probes enqueue it too
+        ctx.probes.forget((KEYSTONE.resource, env.cluster.key))  # the Keystone's own probes enqueue it too
         woken.clear()
         release.set()
         async with asyncio.timeout(30):

@@ -34,7 +34,6 @@ from tests.waiting import until
 from moorage.core import cluster_domain
 from moorage.core.meta import Key, key_of
 from moorage.keystone.backend import CONTROLLER as BACKEND_CONTROLLER
-from moorage.keystone.backend.ldap.probe import Probes
 from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.service.state import mounted
@@ -231,12 +230,11 @@ async def test_a_directory_inside_the_target_is_not_probed_from_outside(env, mon
 async def test_mounted_directory_inside_the_target_is_not_probed_for_comparison(env, monkeypatch):
     probed = set()
 
-    async def refuse(_probes, _key, target, *_):
+    async def refuse(_ctx, _backend, _name, target, *_, **__):
         probed.update(target.urls)
-        refusal = ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
-        return refusal, refusal
+        return ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
 
-    monkeypatch.setattr(Probes, "check", refuse)
+    monkeypatch.setattr("moorage.keystone.backend.ldap.probing.result_of", refuse)
     await register(env.home, kubeconfig=env.target.kubeconfig)
     inside = backend(LDAP.name, "corp")
     inside["spec"]["ldap"]["url"] = "ldap://localhost:1"

@@ -13,11 +13,13 @@ from moorage.core.health import PROBE_AT, Check, Result
 from moorage.core.meta import Key
 from moorage.runtime import probes
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Credential
 
 SUBJECT = (KIND.resource, Key("default", "widget"))
 PASSED = Check("Server", Result.PASSED, "Responds")
 SILENT = Check("Server", Result.UNREACHABLE, "Silent")
-REFUSED = Check("Server", Result.FAILED, "WrongPassword")
+REFUSED = Check("Server", Result.FAILED, "WrongPassword", "it is refused", may_lock=True)
+PASSWORD = Credential("account", "s3cret", "revision-1")
 
 
 class Probed:
@@ -30,9 +32,10 @@ class Probed:
         self.annotations = {}
         self.now = datetime.now(UTC)
 
-        cache = SimpleNamespace(get=lambda *_: {"metadata": {"annotations": self.annotations}})
+        self.obj = {"metadata": {"annotations": self.annotations}}
+        cache = SimpleNamespace(get=lambda *_: self.obj)
         self.ctx = ReconcileContext(None, cache, None, clock=lambda: self.now)
-        self.probe = probes.Probe("Server", self._run, "password", lockout_reasons=(REFUSED.reason,))
+        self.probe = probes.Probe("Server", self._run, "password", credential=PASSWORD)
 
     async def _run(self):
         self.runs += 1
@@ -41,6 +44,11 @@ class Probed:
     async def check(self, seconds_later=0, **changes):
         self.now += timedelta(seconds=seconds_later)
         return await self.ctx.probes.check(self.ctx, SUBJECT, replace(self.probe, **changes))
+
+    def restart(self):
+        refusals = self.ctx.probes.lockouts.to_store(SUBJECT, self.obj, self.now)
+        self.obj["status"] = {"health": {"refusals": refusals}}
+        self.ctx.probes = probes.Prober()
 
     def start_controller(self):
         self.ctx.probes.interval = 0.001
@@ -82,6 +90,53 @@ async def test_refused_password_is_tried_twice_in_half_an_hour(server):
     server.annotations[PROBE_AT] = "now"
     await server.check()
     assert server.runs == 3
+
+
+async def test_restarts_cause_no_attempt(server):
+    server.responses = [REFUSED]
+    server.annotations[PROBE_AT] = "earlier"
+    for _ in range(39):
+        assert await server.check(60) == REFUSED
+        server.restart()
+        server.restart()  # before anything has asked for the probe
+
+    assert server.runs == 2
+    assert PASSWORD.value not in str(server.obj)
+
+    await server.check(credential=Credential("account", "changed meanwhile", "revision-2"))
+    assert server.runs == 3
+
+
+async def test_probes_with_one_password_share_its_attempts_and_its_recovery(server):
+    server.responses = [REFUSED, PASSED]
+    await asyncio.gather(server.check(), server.check(name="Other"))
+    assert server.runs == 1
+
+    server.ctx.probes.retry_once(SUBJECT, "Other", server.now)
+    assert [await server.check(name="Other"), await server.check()] == [PASSED, PASSED]
+
+    server.restart()
+    assert server.obj["status"]["health"]["refusals"] == []
+
+
+@pytest.mark.parametrize(("account", "attempts"), [("account", 1), ("another account", 2)])
+async def test_passwords_of_one_account_share_its_count(server, account, attempts):
+    server.responses = [REFUSED]
+    await server.check()
+
+    for _ in range(30):
+        await server.check(60, name="Other", credential=Credential(account, "typo", "revision-2"))
+    assert server.runs == 1 + attempts
+
+
+async def test_server_can_postpone_the_next_probe(server):
+    server.responses = [Check("Server", Result.UNTESTABLE, "Busy", retry_after=600)]
+    await server.check()
+    await server.check(599)
+    assert server.runs == 1
+
+    await server.check(1)
+    assert server.runs == 2
 
 
 async def test_only_a_changed_result_enqueues(server):

@@ -7,7 +7,7 @@ commands, the GitOps health checks and the metrics all read it.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto
 from typing import Any, Final
 
@@ -48,6 +48,8 @@ class Check:
         name: unique within a resource, such as Directory.
         target: the address that was tried. Having reached another address says nothing about this one.
         next_command: what to run if the check does not pass. The default shows the resource's tree.
+        may_lock: a password was refused, or may have been, so that frequent repeats could lock its account.
+        retry_after: seconds for which the server has asked not to be probed again.
     """
 
     name: str
@@ -56,6 +58,8 @@ class Check:
     message: str = ""
     target: str = ""
     next_command: str = ""
+    may_lock: bool = field(default=False, compare=False)
+    retry_after: float | None = field(default=None, compare=False)
 
     @property
     def passed(self) -> bool:

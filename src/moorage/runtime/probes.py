@@ -7,18 +7,16 @@ so a steady probe costs no reconcile.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Container
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import Final, Protocol, TypeAlias
 
-from moorage.core.backoff import lockout_delay
 from moorage.core.health import PROBE_AT, Check, Result, pending
-from moorage.core.meta import Key, ResourceType, annotations_of
+from moorage.core.meta import JsonObject, Key, ResourceType, annotations_of
 from moorage.supervision import log_failure, spawn
 
-if TYPE_CHECKING:
-    from .context import ReconcileContext
+from .lockouts import Attempts, Credential, Lockouts
 
 Subject: TypeAlias = tuple[ResourceType, Key]
 
@@ -29,37 +27,73 @@ WAIT_SECONDS: Final = 2.0
 _TIMEOUT: Final = 45.0
 
 
+class _Objects(Protocol):
+    def get(self, rt: ResourceType, key: Key) -> JsonObject | None: ...
+
+
+class Context(Protocol):
+    """The part of a reconcile's context that probes need."""
+
+    @property
+    def cache(self) -> _Objects: ...
+
+    @property
+    def wakers(self) -> Container[ResourceType]: ...
+
+    def now(self) -> datetime: ...
+
+    def enqueue(self, rt: ResourceType, key: Key) -> None: ...
+
+
 @dataclass(frozen=True, slots=True)
 class Probe:
     """A check that needs the network.
 
     Args:
         name: unique within its resource.
-        run: turns every expected error into a result.
+        run: turns every expected error into a result. A subclass of `Check` can carry details.
         inputs: the settings and credentials that `run` uses. A result for other inputs is discarded.
-        lockout_reasons: the reasons of a refused password, which would lock an account if it were repeated often.
+        credential: what `run` logs in with. After a result that `may_lock`, the probe waits for the account's backoff.
         also_enqueues: other resources whose reconciles read the result.
+        lifetime: the seconds for which a result is reused, given the number of consecutive failures. Such a probe runs
+            only on demand, for a reconcile that acts on a fresh result.
+        timeout: None if `run` has its own time limits.
     """
 
     name: str
     run: Callable[[], Awaitable[Check]] = field(repr=False)
     inputs: object = field(repr=False)
     target: str = ""
-    lockout_reasons: tuple[str, ...] = ()
+    credential: Credential | None = None
     also_enqueues: tuple[Subject, ...] = ()
+    lifetime: Callable[[Check, int], float] | None = None
+    timeout: float | None = _TIMEOUT
+
+    @property
+    def is_on_demand(self) -> bool:
+        return self.lifetime is not None
 
 
 @dataclass
 class _Entry:
     probe: Probe
     requested_at: str
+    attempts: Attempts | None = None
     result: Check | None = None
     due: datetime | None = None
     in_use: bool = True
+    is_late: bool = False
+    was_retried: bool = False
     failures: int = 0
-    refused_passwords: int = 0
     running: asyncio.Task[None] | None = None
     timer: asyncio.TimerHandle | None = None
+
+    def is_due(self, now: datetime) -> bool:
+        if self.running is not None:
+            return False
+        if self.attempts and self.result and self.result.may_lock:
+            return self.attempts.backoff(now) is None  # another resource may have tried the credential since
+        return self.due is None or now >= self.due
 
     def cancel(self) -> None:
         if self.running is not None:
@@ -71,21 +105,39 @@ class _Entry:
 class Prober:
     """The probes of all resources. Without a running controller, a probe repeats only when it is asked for."""
 
-    def __init__(self, interval: float = INTERVAL) -> None:
+    def __init__(self, interval: float = INTERVAL, lockouts: Lockouts | None = None) -> None:
         self.interval = interval
+        self.lockouts = lockouts or Lockouts()
         self._entries: dict[Subject, dict[str, _Entry]] = {}
 
-    async def check(self, ctx: ReconcileContext, subject: Subject, probe: Probe) -> Check:
+    async def check(self, ctx: Context, subject: Subject, probe: Probe, *, until_done: bool = False) -> Check:
         """Return the latest result, or a pending one. Only a probe that has no current result is waited for."""
         entry = self._entry(ctx, subject, probe)
 
-        is_due = entry.running is None and (entry.due is None or ctx.now() >= entry.due)
+        is_due = entry.is_due(ctx.now())
         if is_due:
             self._start(ctx, subject, entry)
-        if entry.running is not None and (is_due or entry.result is None):
-            await asyncio.wait({entry.running}, timeout=WAIT_SECONDS)
+        if entry.running is not None and (is_due or entry.result is None or probe.is_on_demand):
+            await asyncio.wait({entry.running}, timeout=None if until_done else WAIT_SECONDS)
+            entry.is_late = entry.running is not None
 
         return entry.result or pending(probe.name, probe.target)
+
+    def latest(self, subject: Subject, name: str) -> Check | None:
+        """Return a probe's last result, whatever its inputs were."""
+        entry = self._entries.get(subject, {}).get(name)
+        return entry.result if entry else None
+
+    def retry_once(self, subject: Subject, name: str, now: datetime) -> None:
+        """Make a probe due, even during a backoff. This works once for the same inputs."""
+        entry = self._entries.get(subject, {}).get(name)
+        if entry is None or entry.was_retried:
+            return
+
+        entry.was_retried = True
+        entry.due = None
+        if entry.attempts:
+            entry.attempts.end_backoff(now)
 
     def suspend(self, subject: Subject) -> None:
         """Let each of a resource's probes lapse, unless it is asked for again."""
@@ -94,6 +146,8 @@ class Prober:
 
     def forget(self, subject: Subject, name: str = "") -> None:
         """Stop one of a resource's probes, or all of them, and drop the results."""
+        self.lockouts.forget(subject, name)
+
         entries = self._entries.get(subject, {})
         for found in [item for item in entries if name in ("", item)]:
             entries.pop(found).cancel()
@@ -104,68 +158,92 @@ class Prober:
         for subject in list(self._entries):
             self.forget(subject)
 
-    def _entry(self, ctx: ReconcileContext, subject: Subject, probe: Probe) -> _Entry:
+    def _entry(self, ctx: Context, subject: Subject, probe: Probe) -> _Entry:
         obj = ctx.cache.get(*subject)
         requested_at = annotations_of(obj).get(PROBE_AT, "") if obj else ""
 
-        entry = self._entries.get(subject, {}).get(probe.name)
-        if entry is None or (entry.probe.inputs, entry.requested_at) != (probe.inputs, requested_at):
-            self.forget(subject, probe.name)
-            entry = self._entries.setdefault(subject, {})[probe.name] = _Entry(probe, requested_at)
+        entries = self._entries.setdefault(subject, {})
+        entry = entries.get(probe.name)
+        if entry is not None and (entry.probe.inputs, entry.requested_at) != (probe.inputs, requested_at):
+            entry.cancel()
+            entry = None
+        if entry is None:
+            entry = entries[probe.name] = _Entry(probe, requested_at)
 
         entry.probe = probe
         entry.in_use = True
+        if probe.credential:
+            entry.attempts = self.lockouts.attempts(subject, obj, probe.name, probe.credential)
         return entry
 
-    def _start(self, ctx: ReconcileContext, subject: Subject, entry: _Entry) -> None:
+    def _start(self, ctx: Context, subject: Subject, entry: _Entry) -> None:
         entry.cancel()
+        entry.is_late = False
         entry.running = spawn(self._refresh(ctx, subject, entry), f"probe-{entry.probe.name}-{subject[1]}")
 
-    def _repeat(self, ctx: ReconcileContext, subject: Subject, entry: _Entry) -> None:
+    def _repeat(self, ctx: Context, subject: Subject, entry: _Entry) -> None:
         entry.due = None
         if entry.in_use:
             self._start(ctx, subject, entry)
 
-    async def _refresh(self, ctx: ReconcileContext, subject: Subject, entry: _Entry) -> None:
+    async def _refresh(self, ctx: Context, subject: Subject, entry: _Entry) -> None:
         before = entry.result
-        found = await _run(entry.probe)
-        if before is None and found.result is Result.UNREACHABLE:
-            found = await _run(entry.probe)
+        on_demand = entry.probe.is_on_demand
+        found = await _attempt(ctx, entry)
 
-        # One lost packet changes no verdict, so the next run has to confirm an outage.
-        is_unconfirmed = before is not None and found.result is Result.UNREACHABLE and entry.failures == 0
+        # One lost packet changes no verdict, so a second run confirms an outage: at once if a reconcile needs it.
+        is_unconfirmed = found.result is Result.UNREACHABLE and entry.failures == 0
         if not is_unconfirmed:
             entry.result = found
+        elif before is None or on_demand:
+            entry.result = found = await _attempt(ctx, entry)
 
-        delay = self._next_delay(entry, found)
+        delay = self._next_delay(entry, found, ctx.now())
         entry.due = ctx.now() + timedelta(seconds=delay)
         entry.running = None
-        if subject[0] in ctx.wakers:
+        if subject[0] in ctx.wakers and not on_demand:
             entry.timer = asyncio.get_running_loop().call_later(delay, self._repeat, ctx, subject, entry)
 
-        if entry.result != before:
+        is_new_refusal = found.may_lock and entry.attempts is not None  # the status must store its count
+        has_changed = entry.result != before or is_new_refusal
+        if has_changed and (entry.is_late or not on_demand):
             for resource, key in (subject, *entry.probe.also_enqueues):
                 ctx.enqueue(resource, key)
 
-    def _next_delay(self, entry: _Entry, found: Check) -> float:
+    def _next_delay(self, entry: _Entry, found: Check, now: datetime) -> float:
         """Count the result. A new failure is tried again soon, because the server may only be restarting."""
-        if found.reason in entry.probe.lockout_reasons:
-            entry.refused_passwords += 1
-            return lockout_delay(entry.refused_passwords).total_seconds()
+        if found.may_lock and entry.attempts and (refusal := entry.attempts.backoff(now)):
+            return (refusal.retry_at - now).total_seconds()
 
-        if found.passed:
-            entry.refused_passwords = 0
-        if found.result in (Result.PASSED, Result.UNTESTABLE):
-            entry.failures = 0
-            return self.interval
+        entry.failures = 0 if found.result in (Result.PASSED, Result.UNTESTABLE) else entry.failures + 1
+        if entry.probe.lifetime is not None:
+            return entry.probe.lifetime(found, entry.failures)
 
-        entry.failures += 1
-        return float(min(self.interval, entry.failures**2))
+        usual = min(self.interval, entry.failures**2) if entry.failures else self.interval
+        return max(usual, found.retry_after or 0.0)
+
+
+async def _attempt(ctx: Context, entry: _Entry) -> Check:
+    """The probes of one account run in turn, so that a wrong password costs one attempt in total."""
+    attempts = entry.attempts
+    if attempts is None:
+        return await _run(entry.probe)
+
+    async with attempts.lock:
+        if refusal := attempts.backoff(ctx.now()):
+            return refusal.cause
+
+        found = await _run(entry.probe)
+        if found.may_lock:
+            attempts.refused(found, ctx.now())
+        elif found.passed:
+            attempts.accepted()
+        return found
 
 
 async def _run(probe: Probe) -> Check:
     try:
-        async with asyncio.timeout(_TIMEOUT):
+        async with asyncio.timeout(probe.timeout):
             return await probe.run()
     except TimeoutError:
         return Check(probe.name, Result.UNREACHABLE, "ProbeTimeout", f"the check {probe.name} timed out", probe.target)

@@ -363,7 +363,8 @@ class Reconciler:
             if live is None or live["metadata"].get("uid") != uid:
                 return {}, {}
 
-            desired = desired_status(live, report, generation, now) | acknowledgement(obj)
+            refusals = self.ctx.probes.lockouts.to_store((rt, key), live, self.ctx.now())
+            desired = desired_status(live, report, generation, now, refusals) | acknowledgement(obj)
             patch = merge_patch(live.get("status") or {}, desired)
             if not patch:
                 return {}, {}

@@ -19,7 +19,9 @@ RECONCILING: Final = "Reconciling"
 NOT_WORKING: Final = "NotWorking"
 
 
-def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -> JsonObject:
+def desired_status(
+    obj: JsonObject, report: Report, generation: int, now: str, refusals: Sequence[JsonObject] = ()
+) -> JsonObject:
     """Overlay a report on the stored status."""
     stored: JsonObject = status_of(obj)
     before = conditions.from_wire(stored.get("conditions"))
@@ -36,6 +38,8 @@ def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -
     if report.checks is not None or "health" in stored:
         became_ready = _is_ready(desired) and not _is_ready(before)
         status["health"] = _health(obj, report, changed=edited or became_ready)
+        if refusals:
+            status["health"]["refusals"] = [*refusals]
         desired = _with_reconciling(desired, health_of({"status": status}))
 
     merged = conditions.merge(before, desired, generation=generation, now=now)

@@ -25,6 +25,20 @@ class CheckStatus(_Finding):
     name: str = field(doc="What was checked.")
 
 
+class RefusalStatus(Model):
+    """A login that is not repeated for a while, so that its account is not locked."""
+
+    name: str = field(doc="What needs the login.")
+    revision: str = field(doc="Identifies the credential. Another one is tried at once.")
+    count: int = field(doc="Number of consecutive refusals.", format="int32")
+    retry_at: str = field(doc="Earliest time of the next attempt.", format="date-time")
+    probe_at: str | None = field(None, doc="Value of the moorage.internal/probe-at annotation at the last attempt.")
+    reason: str = field(doc="The cause, as one CamelCase word.")
+    message: str | None = field(None, doc="The cause, in words.")
+    target: str | None = field(None, doc="The address that was tried.")
+    next_command: str | None = field(None, doc="A command that shows more.")
+
+
 class HealthStatus(_Finding):
     """Whether the resource works for its users."""
 
@@ -33,6 +47,7 @@ class HealthStatus(_Finding):
         None,
         doc="The address that each check last reached. Its silence is a failure, and that of any other is unknown.",
     )
+    refusals: tuple[RefusalStatus, ...] | None = field(None, doc="Refused logins, and when each is tried again.")
 
 
 class ObjectionStatus(Model):

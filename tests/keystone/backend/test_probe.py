@@ -10,24 +10,26 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock, patch
 
 import pytest
 from tests.keystone.backend.manifests import with_field
 from tests.keystone.backend.probe_targets import DUMMY_TARGET, silent_server, target
+from tests.keystone.service import given
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 from tests.real.ports import free_port
 
-from moorage.core.meta import Key
+from moorage.core.health import PROBE_AT
 from moorage.core.secret import SecretText
 from moorage.keystone.backend.ldap import probe as directory
-from moorage.keystone.backend.ldap.probe import Probes, probe, refused
+from moorage.keystone.backend.ldap import probing
+from moorage.keystone.backend.ldap.probe import probe, refused
 from moorage.keystone.backend.ldap.target import Target, target_of
 from moorage.keystone.backend.ldap.variant import BindCredentials
 from moorage.keystone.backend.state import ProbeResult as Found
 from moorage.keystone.types.backend import KIND
+from moorage.runtime.context import ReconcileContext
 
-KEY = Key("openstack", "corp-ldap")
 NOON = datetime(2026, 11, 30, 12, tzinfo=UTC)
 GOOD = Found("True", "DirectoryAnswers", "fine")
 BAD = Found("False", "BindFailed", "no")
@@ -215,6 +217,23 @@ def test_target_uses_keystones_filter_and_connection_options() -> None:
     assert (plain.start_tls, plain.verify, plain.subtree) == (False, True, False)
 
 
+class Probes:
+    """The scheduler, with one backend and a stand-in for the directory."""
+
+    def __init__(self, work):
+        self.work = work
+        self.obj = given.backend({"name": "corp"})
+        http = Mock(address=AsyncMock(return_value=""))
+        self.ctx = ReconcileContext(None, Mock(get=lambda *_: self.obj), http)
+
+    async def lookup(self, target, now):
+        self.ctx.clock = now
+        with patch.object(directory, "probe", self.work):
+            return await probing.result_of(
+                self.ctx, KIND.parse(self.obj), probing.DECLARED, target, "1", is_change=False
+            )
+
+
 class ScriptedProbe:
     """A probe with scripted results and a fake clock."""
 
@@ -235,7 +254,7 @@ async def test_success_is_cached_longer_than_failure() -> None:
     probes = Probes(scripted)
     for minutes, expected, call_count in ((0, GOOD, 1), (1, GOOD, 1), (2, BAD, 3), (2, BAD, 3), (3, GOOD, 4)):
         scripted.time = NOON + timedelta(minutes=minutes)
-        assert await probes.lookup(KEY, DUMMY_TARGET, scripted.now) == expected
+        assert await probes.lookup(DUMMY_TARGET, scripted.now) == expected
         assert scripted.calls == call_count
 
 
@@ -244,30 +263,31 @@ async def test_one_lost_connection_changes_no_result() -> None:
     probes = Probes(scripted)
     for minutes in (0, 2):
         scripted.time = NOON + timedelta(minutes=minutes)
-        assert await probes.lookup(KEY, DUMMY_TARGET, scripted.now) == GOOD
+        assert await probes.lookup(DUMMY_TARGET, scripted.now) == GOOD
 
 
 async def test_probe_annotation_bypasses_the_cache() -> None:
     scripted = ScriptedProbe(GOOD, BAD)
     probes = Probes(scripted)
-    assert await probes.lookup(KEY, DUMMY_TARGET, scripted.now) == GOOD
-    assert await probes.lookup(KEY, replace(DUMMY_TARGET, probe_at="now"), scripted.now) == BAD
+    assert await probes.lookup(DUMMY_TARGET, scripted.now) == GOOD
+    probes.obj["metadata"]["annotations"] = {PROBE_AT: "now"}
+    assert await probes.lookup(DUMMY_TARGET, scripted.now) == BAD
 
 
 async def test_changed_settings_bypass_the_cache() -> None:
-    scripted = ScriptedProbe(BAD, GOOD)
+    scripted = ScriptedProbe(BAD, BAD, GOOD)
     probes = Probes(scripted)
-    assert await probes.lookup(KEY, DUMMY_TARGET, scripted.now) == BAD
-    assert await probes.lookup(KEY, replace(DUMMY_TARGET, password=SecretText("b")), scripted.now) == GOOD
-    probes.forget(KEY)
-    await probes.lookup(KEY, replace(DUMMY_TARGET, password=SecretText("b")), scripted.now)
-    assert scripted.calls == 3
+    assert await probes.lookup(DUMMY_TARGET, scripted.now) == BAD
+    assert await probes.lookup(replace(DUMMY_TARGET, password=SecretText("b")), scripted.now) == GOOD
+    probes.ctx.probes.stop()
+    await probes.lookup(replace(DUMMY_TARGET, password=SecretText("b")), scripted.now)
+    assert scripted.calls == 4
 
 
 @pytest.mark.case("K20")
 async def test_slow_probe_does_not_block_the_reconcile(monkeypatch: pytest.MonkeyPatch) -> None:
     """A later reconcile reads the result, and only one probe runs."""
-    monkeypatch.setattr(directory, "WAIT_SECONDS", 0.01)
+    monkeypatch.setattr("moorage.runtime.probes.WAIT_SECONDS", 0.01)
     release, asked = threading.Event(), 0
 
     def slow(_target: Target) -> Found:
@@ -278,10 +298,10 @@ async def test_slow_probe_does_not_block_the_reconcile(monkeypatch: pytest.Monke
 
     probes = Probes(slow)
     for _ in range(3):
-        assert (await probes.lookup(KEY, DUMMY_TARGET, lambda: NOON)).reason == "ProbePending"
+        assert (await probes.lookup(DUMMY_TARGET, lambda: NOON)).reason == "ProbePending"
     release.set()
     async with asyncio.timeout(20):
-        while (await probes.lookup(KEY, DUMMY_TARGET, lambda: NOON)) != GOOD:
+        while (await probes.lookup(DUMMY_TARGET, lambda: NOON)) != GOOD:
             continue
     assert asked == 1
 
@@ -291,7 +311,7 @@ async def test_unexpected_probe_error_gives_unknown() -> None:
     def broken(_target: Target) -> Found:
         raise RuntimeError("bug")
 
-    found = await Probes(broken).lookup(KEY, DUMMY_TARGET, lambda: NOON)
+    found = await Probes(broken).lookup(DUMMY_TARGET, lambda: NOON)
     assert (found.status, found.reason) == ("Unknown", "ProbeNotPossible")
     assert found.message == "the probe failed unexpectedly; see the operator's log"
 
@@ -307,10 +327,10 @@ async def test_refused_connection_is_detected_without_a_thread() -> None:
         expected = probe(down)
         assert expected.reason == "AddressUnreachable"
         scripted = ScriptedProbe(GOOD)
-        assert await Probes(scripted).lookup(KEY, down, scripted.now) == expected
+        assert await Probes(scripted).lookup(down, scripted.now) == expected
         assert scripted.calls == 0
         taken.listen()
-        assert await Probes(scripted).lookup(KEY, down, scripted.now) == GOOD
+        assert await Probes(scripted).lookup(down, scripted.now) == GOOD
 
 
 async def test_names_are_not_resolved_on_the_event_loop() -> None:
@@ -330,9 +350,9 @@ async def test_new_outage_is_probed_again_soon_and_a_long_one_rarely() -> None:
     probes, probed_at = Probes(work), []
     for second in range(170):
         calls, now = work.call_count, NOON + timedelta(seconds=second)
-        await probes.lookup(KEY, down, lambda now=now: now)
+        await probes.lookup(down, lambda now=now: now)
         probed_at += [second] * (work.call_count - calls)
-    assert probed_at == [0, 1, 3, 7, 15, 31, 63, 113, 163]
+    assert probed_at == [0, 0, 1, 3, 7, 15, 31, 63, 113, 163]
 
 
 async def test_refused_connection_is_always_probed_again_within_seconds() -> None:
@@ -343,8 +363,8 @@ async def test_refused_connection_is_always_probed_again_within_seconds() -> Non
         target = replace(DUMMY_TARGET, urls=(f"ldap://127.0.0.1:{server.getsockname()[1]}",))
         for seconds in (0, 600):
             scripted.time = NOON + timedelta(seconds=seconds)
-            assert (await probes.lookup(KEY, target, scripted.now)).reason == "AddressUnreachable"
+            assert (await probes.lookup(target, scripted.now)).reason == "AddressUnreachable"
 
         server.listen()
         scripted.time += timedelta(seconds=5)
-        assert await probes.lookup(KEY, target, scripted.now) == GOOD
+        assert await probes.lookup(target, scripted.now) == GOOD

@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
+from unittest.mock import patch
 
 from tests.crashpoints import Fence, cached_context
 from tests.keystone.external.stub_cloud import BIND_PASSWORD, USER, StubCloud
@@ -21,7 +22,7 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import Key, key_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone import backend, external, service
-from moorage.keystone.backend.caches import caches_of
+from moorage.keystone.backend.ldap import probe as directory_probe
 from moorage.keystone.backend.state import Impact, ProbeResult
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
@@ -35,6 +36,13 @@ LOOPBACK = parse_networks("127.0.0.0/8")
 PROBE_AT = "moorage.internal/probe-at"
 REFERENCE = {"name": "cloud", "kind": "ExternalKeystone"}
 _MAX_ROUNDS = 20
+
+
+@asynccontextmanager
+async def probing_with(probe):
+    """Replace the directory probe's requests, unless `probe` is None."""
+    with patch.object(directory_probe, "probe", probe or directory_probe.probe):
+        yield
 
 
 @dataclass
@@ -125,11 +133,11 @@ class Harness:
     @asynccontextmanager
     async def operator(self, fence=None):
         """Yield a function that reconciles every resource until nothing changes. It starts with empty caches."""
-        async with cached_context(self.client, CONTROLLERS, fence or Fence(), allowed=self.allowed) as ctx:
+        async with (
+            cached_context(self.client, CONTROLLERS, fence or Fence(), allowed=self.allowed) as ctx,
+            probing_with(self.probe),
+        ):
             ctx.clock = lambda: datetime.now(UTC) + self.elapsed
-            if self.probe:
-                caches = caches_of(ctx)
-                caches.probes._work = caches.mounted_probes._work = self.probe
             reconcilers = [Reconciler(spec, ctx, lambda _, event: self.events.append(event)) for spec in CONTROLLERS]
 
             async def converge():

@@ -44,7 +44,7 @@ def site(request, tmp_path_factory):
 
 @pytest.fixture
 async def env(site, tmp_path, monkeypatch):
-    monkeypatch.setattr("moorage.keystone.backend.ldap.probe.WAIT_SECONDS", 30)
+    monkeypatch.setattr("moorage.runtime.probes.WAIT_SECONDS", 30)
     async with harness(tmp_path, site.url) as running:
         await running.secret("admin", password=PASSWORD)
         await running.secret("bind", password=CORP_PASSWORD)

@@ -61,7 +61,7 @@ def init(folder, directory, *words, password=PASSWORD):
 @pytest.fixture
 async def attached(directory, cloud, domain_config, tmp_path, monkeypatch):
     """Write a backend beside its ExternalKeystone, and apply it with no edit."""
-    monkeypatch.setattr("moorage.keystone.backend.ldap.probe.WAIT_SECONDS", 30)
+    monkeypatch.setattr("moorage.runtime.probes.WAIT_SECONDS", 30)
     domain = f"corp-{uuid.uuid4().hex[:8]}"
     out = tmp_path / "out"
     out.mkdir()

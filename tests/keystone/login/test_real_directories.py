@@ -89,7 +89,7 @@ class Site:
 
 @pytest.fixture
 async def site(directory, cloud, tmp_path, monkeypatch):
-    monkeypatch.setattr("moorage.keystone.backend.ldap.probe.WAIT_SECONDS", 30)
+    monkeypatch.setattr("moorage.runtime.probes.WAIT_SECONDS", 30)
     async with harness(tmp_path, cloud.url) as env:
         await env.secret("admin", password=keystone.PASSWORD)
         await env.secret("corp-bind", username=directory.bind_dn, password=directory.bind_password)

@@ -19,7 +19,6 @@ from moorage.app.plan.stand_ins import with_stand_ins
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.health import Check, Result
 from moorage.core.meta import key_of
-from moorage.keystone.backend.ldap.probe import Probes
 from moorage.keystone.backend.render_inputs import STAND_IN
 from moorage.render.ini import render_ini
 
@@ -134,7 +133,9 @@ async def test_stand_ins_change_nothing_and_are_never_sent(env, monkeypatch, clu
         return Check(endpoint.role.value, Result.PASSED, "ClientAccepted")
 
     monkeypatch.setattr("moorage.keystone.backend.federation.observe_provider.probe", probe)
-    monkeypatch.setattr(Probes, "begin", lambda *_: pytest.fail("the directory was probed"))
+    monkeypatch.setattr(
+        "moorage.keystone.backend.ldap.probing.result_of", lambda *_, **__: pytest.fail("the directory was probed")
+    )
 
     same = await env.plan([keystone, ldap(), provider], cluster=cluster, complete=without("bind", "client"))
     wider = await env.plan([keystone, ldap(filter=None), provider], cluster=cluster, complete=NO_SECRETS)

@@ -14,8 +14,6 @@ from tests.keystone.state.stub import CloudWithServices
 
 from moorage.apiserver.patch import merge_patch
 from moorage.cli import apply, delete, force_rollout, plan, reconcile
-from moorage.keystone.backend.caches import SharedProbes
-from moorage.keystone.backend.ldap.probe import Probes
 from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 
 COMMANDS = {module.command.name: module.command for module in (apply, delete, force_rollout, plan, reconcile)}
@@ -62,10 +60,9 @@ class Site:
         """Return the output. A refusal raises its error."""
         arguments = list(map(str, (*words, "--state", self.state)))
         variables = clouds.credentials(self.cloud) | {"OS_CLOUD": None}
-        probes = SharedProbes(Probes(self._probe), Probes(self._probe, in_use=True))
 
         with (
-            patch("moorage.app.state.session.SharedProbes", return_value=probes),
+            patch("moorage.keystone.backend.ldap.probe.probe", self._probe),
             patch("moorage.keystone.backend.ldap.probe.refused", AsyncMock(return_value=None)),
             patch("moorage.runtime.logs.configure_for_command"),
         ):

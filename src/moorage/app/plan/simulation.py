@@ -21,7 +21,6 @@ from moorage.http.sessions import Sessions
 from moorage.keystone import backend, external
 from moorage.keystone.backend.adoption.hand_edits import bypassed_edit
 from moorage.keystone.backend.adoption.policy import reclaims
-from moorage.keystone.backend.caches import SharedProbes
 from moorage.keystone.backend.decide_deletion import CREATE_GRACE_SECONDS
 from moorage.keystone.backend.external.state import IGNORED, UserLookup
 from moorage.keystone.backend.federation.sidecar import provider_name
@@ -35,6 +34,8 @@ from moorage.keystone.backend.state import BackendState
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.client import Identity, IdentityError, Login, Tokens
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Lockouts
+from moorage.runtime.probes import Prober
 from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.spec import Event
 
@@ -57,7 +58,7 @@ ROLE_RETAINED: Final = "RoleRetained"
 
 
 async def simulate(
-    resources: Resources, read: Read, url: str, allowed: tuple[Network, ...] = (), probes: SharedProbes | None = None
+    resources: Resources, read: Read, url: str, allowed: tuple[Network, ...] = (), lockouts: Lockouts | None = None
 ) -> Report:
     """Directories are really probed, and provider metadata is really fetched from `allowed` or public networks."""
     cloud = Overlay(read)
@@ -68,7 +69,7 @@ async def simulate(
 
     async with Sessions(allowed=allowed) as http:
         http.guarded = cast("Calls", cloud)
-        simulation = _Simulation(resources, cloud, files, http, probes or SharedProbes())
+        simulation = _Simulation(resources, cloud, files, http, lockouts or Lockouts())
 
         await simulation.converge(held=False)
         backends = simulation.declared_backends()
@@ -129,7 +130,7 @@ def _stores_config(change: Change) -> bool:
 
 class _Simulation:
     def __init__(
-        self, resources: Resources, cloud: Overlay, files: FileComparison, http: Sessions, probes: SharedProbes
+        self, resources: Resources, cloud: Overlay, files: FileComparison, http: Sessions, lockouts: Lockouts
     ) -> None:
         self.warnings = list(resources.warnings)
         self.changes: list[Change] = []
@@ -144,8 +145,9 @@ class _Simulation:
         self._store = Store((external.CONTROLLER, backend.CONTROLLER), objects)
 
         now = datetime.now(UTC)  # a stopped clock repeats no probe, and so no failed bind
-        ctx = ReconcileContext(self._store.client, self._store.cache, http, clock=lambda: now)
-        probes.use_in(ctx)
+        ctx = ReconcileContext(
+            self._store.client, self._store.cache, http, clock=lambda: now, probes=Prober(lockouts=lockouts)
+        )
         self._reconcile_keystone = Reconciler(external.CONTROLLER, ctx)
         self._reconcile_backend = Reconciler(replace(backend.CONTROLLER, observe=self._observe), ctx, self._note_event)
 

@@ -108,7 +108,11 @@ class Journal:
 
 def _lasting_part(backend: JsonObject) -> JsonObject:
     """Drop the fields that differ in each run."""
-    return dict(merge_patch(backend, {"metadata": {"resourceVersion": "1"}, "status": {"metadata": None}}))
+    status: JsonObject = {"metadata": None}
+    if "health" in backend["status"]:
+        status["health"] = {"refusals": None}  # running the command again is a request to try again
+
+    return dict(merge_patch(backend, {"metadata": {"resourceVersion": "1"}, "status": status}))
 
 
 def _settings(state: State) -> list[object]:

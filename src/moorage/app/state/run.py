@@ -17,10 +17,11 @@ from moorage.core.meta import Key, key_of
 from moorage.http.client import Calls
 from moorage.http.sessions import Sessions
 from moorage.keystone import backend, external
-from moorage.keystone.backend.caches import SharedProbes
 from moorage.keystone.backend.observe import observe
 from moorage.keystone.backend.state import BackendState
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Lockouts
+from moorage.runtime.probes import Prober
 from moorage.runtime.reconciler import Reconciler, RecordEvent
 
 from .cloud import Cloud
@@ -31,7 +32,7 @@ async def converge(
     keys: Collection[Key],
     cloud: Cloud,
     allowed: tuple[Network, ...],
-    probes: SharedProbes,
+    lockouts: Lockouts,
     record_event: RecordEvent,
 ) -> None:
     """Reconcile the ExternalKeystone, and the backends with these keys."""
@@ -46,8 +47,7 @@ async def converge(
     async with Sessions(allowed=allowed) as http:
         http.guarded = cast("Calls", cloud)
         now = datetime.now(UTC)  # a stopped clock repeats no probe, and so no failed bind
-        ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now)
-        probes.use_in(ctx)
+        ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, probes=Prober(lockouts=lockouts))
 
         reconcile_keystone = Reconciler(external.CONTROLLER, ctx)
         reconcile_backend = Reconciler(replace(backend.CONTROLLER, observe=observe_backend), ctx, record_event)

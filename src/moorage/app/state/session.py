@@ -16,12 +16,12 @@ from moorage.core.addresses import Network
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of
 from moorage.keystone.backend.adoption.policy import on_delete
-from moorage.keystone.backend.caches import SharedProbes
 from moorage.keystone.backend.external.state import IGNORED
 from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.types.backend import CONFIG_PROJECTED
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.spec import Event
 
 from .cloud import Cloud
@@ -65,7 +65,7 @@ class Session:
         self._request = request
         self._allowed = allowed
         self._is_confirmed = False
-        self._probes = SharedProbes()
+        self._lockouts = Lockouts()  # shared by the plan and the apply, so that a wrong password is sent once
 
         stored = read_state(path)
         if stored is None and request.delete:
@@ -94,7 +94,7 @@ class Session:
         self._resources = replace(self._resources, secrets=_joined(published, declared))
 
         cloud = self._cloud
-        report = await simulate(complete(self._resources), cloud.read, cloud.api.url, self._allowed, self._probes)
+        report = await simulate(complete(self._resources), cloud.read, cloud.api.url, self._allowed, self._lockouts)
 
         undeclared = [Obstacle(key, "NotDeclared", _UNDECLARED) for key in self._declaration.undeclared]
         return replace(
@@ -136,7 +136,7 @@ class Session:
 
         events: list[tuple[Key, Event]] = []
         self._cloud.before_write = before_write
-        await converge(store, resources.declared, self._cloud, self._allowed, self._probes, record_event)
+        await converge(store, resources.declared, self._cloud, self._allowed, self._lockouts, record_event)
 
         backends = {key_of(obj): obj for obj in store.cache.list(BACKEND.resource)}
         self._judge(backends, events, result)

@@ -15,6 +15,7 @@ from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rol
 from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.core import cron
 from moorage.core.cluster_domain import service_of
+from moorage.core.digest import json_digest
 from moorage.core.health import Check, Result
 from moorage.core.meta import text_at
 from moorage.core.secret import SecretText
@@ -30,6 +31,7 @@ from moorage.openstack.public_endpoint import public_endpoint_probe
 from moorage.openstack.trial.connection import Connection
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Credential
 from moorage.runtime.probes import Probe
 
 from .conf import AUTHTOKEN
@@ -131,12 +133,13 @@ def _request_probe(
         ctx, cinder, login, roles, reached_keystone=reached_targets(cinder).get(API_REQUEST) == login.url
     )
 
+    revision = json_digest(baseline.to_wire())[:16]
     return Probe(
         API_REQUEST,
         request.run,
         inputs=baseline,
         target=login.url,
-        lockout_reasons=(LOGIN_REFUSED, VALIDATION_UNAVAILABLE),
+        credential=Credential((login.url, login.user_domain, login.user), (cinder.key, revision), revision),
     )
 
 
@@ -234,4 +237,5 @@ class _Request:
 
     def _result(self, result: Result, reason: str, message: str, target: str = "") -> Check:
         command = logs_command(self.cinder, self.cinder.metadata.name)
-        return Check(API_REQUEST, result, reason, message, target or self.login.url, command)
+        may_lock = reason in (LOGIN_REFUSED, VALIDATION_UNAVAILABLE)
+        return Check(API_REQUEST, result, reason, message, target or self.login.url, command, may_lock)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import dataclass, field
-from datetime import timedelta
 from typing import Final
 from weakref import WeakKeyDictionary
 
@@ -14,9 +14,6 @@ from moorage.runtime.context import ReconcileContext
 
 from .federation.lookup_cache import ObjectCache
 from .federation.probe import Controls
-from .ldap.lookups import Lookups
-from .ldap.probe import FRESH_MOUNTED, Probes
-from .roles.backoff import Backoffs
 from .roles.group_cache import GroupCache
 from .roles.lookup import NameCache
 
@@ -24,12 +21,9 @@ from .roles.lookup import NameCache
 @dataclass(frozen=True)
 class BackendCaches:
     tokens: Tokens
-    probes: Probes
-    mounted_probes: Probes
-    lookups: Lookups = field(default_factory=Lookups)
+    probe_threads: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(4))
     names: NameCache = field(default_factory=NameCache)
     objects: ObjectCache = field(default_factory=ObjectCache)
-    role_backoffs: Backoffs = field(default_factory=Backoffs)
     directory_groups: dict[Key, GroupCache] = field(default_factory=dict)
     secret_controls: dict[Key, Controls] = field(default_factory=dict)
     directory_users: dict[Key, str] = field(default_factory=dict)
@@ -42,18 +36,5 @@ _CACHES: Final[WeakKeyDictionary[Sessions, BackendCaches]] = WeakKeyDictionary()
 def caches_of(ctx: ReconcileContext) -> BackendCaches:
     found = _CACHES.get(ctx.http)
     if found is None:
-        fresh = timedelta(seconds=ctx.probes.interval * 5 / 6)  # has expired at the next interval's reconcile
-        mounted_probes = Probes(fresh=min(FRESH_MOUNTED, fresh), in_use=True)
-        found = _CACHES[ctx.http] = BackendCaches(Tokens(ctx.now), Probes(fresh=fresh), mounted_probes)
+        found = _CACHES[ctx.http] = BackendCaches(Tokens(ctx.now))
     return found
-
-
-@dataclass(frozen=True)
-class SharedProbes:
-    """Directory probes for several runs of the controllers, so that a wrong password is sent only once."""
-
-    declared: Probes = field(default_factory=Probes)
-    mounted: Probes = field(default_factory=lambda: Probes(fresh=FRESH_MOUNTED, in_use=True))
-
-    def use_in(self, ctx: ReconcileContext) -> None:
-        _CACHES[ctx.http] = BackendCaches(Tokens(ctx.now), self.declared, self.mounted)

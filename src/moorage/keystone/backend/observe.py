@@ -38,6 +38,7 @@ from .holds import identity_gate, provider_gate
 from .holds.causes import with_objection
 from .holds.fallback import with_fallback
 from .ldap import rollout_gate
+from .ldap.lookups import check_lookup
 from .observe_conflicts import conflicts_of, successors_of
 from .observe_files import data_of, external_keystone, mount_of, read_inputs
 from .observe_pods import old_pods_remain
@@ -54,7 +55,6 @@ async def observe(ctx: ReconcileContext, key: Key, *, monitors: bool = True) -> 
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         _forget(ctx, key)
-        caches_of(ctx).role_backoffs.forget(key)
         metrics.forget(key)
         return None
 
@@ -87,7 +87,7 @@ async def observe(ctx: ReconcileContext, key: Key, *, monitors: bool = True) -> 
     if cloud is None:
         state = await _with_draining(ctx, await _query(ctx, state, inputs))
         state = await _with_login_check(state)
-        if check := await caches_of(ctx).lookups.check(state, ctx.now()):
+        if check := await check_lookup(ctx, state):
             state = replace(state, lookup_check=check)
     elif backend.spec.type == "LDAP":
         directory = external.declared_directory(ctx, state, inputs)
@@ -121,9 +121,9 @@ async def _query(ctx: ReconcileContext, state: BackendState, inputs: RenderInput
     candidate = rollout_gate.candidate_of(ctx, state.served, inputs, state.desired)
     if not isinstance(candidate, rollout_gate.Candidate):
         return replace(await _query_keystone(ctx, state), directory=candidate, served_directory=candidate)
-    target = await rollout_gate.start(ctx, candidate)  # the probe runs while Keystone is queried
+
     state = await _query_keystone(ctx, state)
-    verdict = await rollout_gate.evaluate(ctx, candidate, target)
+    verdict = await rollout_gate.evaluate(ctx, candidate)
     held = with_objection(state.held, verdict.hold.change() if verdict.hold else None)
     served = verdict.directory if state.mount.current else verdict.mounted
     return replace(state, directory=verdict.directory, served_directory=served, rejection=verdict.rejection, held=held)
@@ -177,9 +177,6 @@ def _deletion_age(backend: KeystoneIdentityBackend, now: datetime) -> float:
 
 def _forget(ctx: ReconcileContext, key: Key) -> None:
     caches = caches_of(ctx)
-    caches.probes.forget(key)
-    caches.mounted_probes.forget(key)
-    caches.lookups.forget(key)
     caches.objects.forget(key)
     caches.directory_groups.pop(key, None)
     caches.directory_users.pop(key, None)

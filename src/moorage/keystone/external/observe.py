@@ -115,7 +115,7 @@ async def _with_hold(ctx: ReconcileContext, item: AttachedBackend, candidate: ob
     if not isinstance(candidate, rollout_gate.Candidate) or not candidate.is_change:
         return item
 
-    verdict = await rollout_gate.evaluate(ctx, candidate, await rollout_gate.start(ctx, candidate))
+    verdict = await rollout_gate.evaluate(ctx, candidate)
     if verdict.hold is None:
         return item
     if candidate.replaces is None:

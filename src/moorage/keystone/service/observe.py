@@ -283,7 +283,7 @@ async def _with_holds(ctx: ReconcileContext, inputs: Inputs) -> Inputs:
 async def _with_hold(
     ctx: ReconcileContext, item: AttachedBackend, candidate: rollout_gate.Candidate
 ) -> AttachedBackend:
-    verdict = await rollout_gate.evaluate(ctx, candidate, await rollout_gate.start(ctx, candidate))
+    verdict = await rollout_gate.evaluate(ctx, candidate)
     kept = candidate.replaces
     if verdict.hold is None:
         return item

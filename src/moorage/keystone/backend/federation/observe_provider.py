@@ -21,11 +21,12 @@ from moorage.keystone.backend.render_inputs import STAND_IN, Document, RenderInp
 from moorage.keystone.backend.variant import Skip
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Credential
 from moorage.runtime.probes import Probe
 
 from .authorities import served_authorities
 from .endpoints import Endpoint, Role, oidc_endpoints, saml_endpoints
-from .probe import CLIENT_REJECTED, not_possible, probe
+from .probe import not_possible, probe
 from .served import ServedFiles
 from .sidecar import federated
 
@@ -77,15 +78,21 @@ async def probe_served(
 
 
 async def probe_declared(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, endpoints: Iterable[Endpoint], *, served_fails: bool
+    ctx: ReconcileContext,
+    backend: KeystoneIdentityBackend,
+    endpoints: Iterable[Endpoint],
+    revision: str,
+    *,
+    served_fails: bool,
 ) -> Results:
     """A rejected secret backs off. It is tried again once the served settings fail, as they do after a rotation."""
+    revision = f"{revision}-retried" if served_fails else revision
     probes = {
         item: replace(
             _probe(ctx, backend, item),
             name=_DECLARED + item.role,
             inputs=(item, served_fails),
-            lockout_reasons=(CLIENT_REJECTED,),
+            credential=Credential((item.url, item.client.id), (item, served_fails), revision) if item.client else None,
         )
         for item in endpoints
     }

@@ -141,7 +141,8 @@ def _responds(endpoint: Endpoint) -> Check:
 
 
 def _rejected(endpoint: Endpoint, client: Client) -> Check:
-    return _check(endpoint, Result.FAILED, CLIENT_REJECTED, f"rejects client {client.id} or its secret")
+    rejection = _check(endpoint, Result.FAILED, CLIENT_REJECTED, f"rejects client {client.id} or its secret")
+    return replace(rejection, may_lock=True)
 
 
 def _unreachable(endpoint: Endpoint) -> Check:

@@ -123,7 +123,8 @@ async def _evaluate(
     relevant = [item for item in served.values() if item in replaced or item.role is Role.TOKEN]
     before = await provider.probe_served(ctx, backend, relevant)
     served_fails = any(check.fails for check in before.values())
-    after = await provider.probe_declared(ctx, backend, (item.declared for item in changes), served_fails=served_fails)
+    declared = [item.declared for item in changes]
+    after = await provider.probe_declared(ctx, backend, declared, revision, served_fails=served_fails)
 
     decisions = {change: _decide(change, before, after[change.declared.role], rejection) for change in changes}
     held = [change for change, decision in decisions.items() if decision is Decision.HOLD]

@@ -7,96 +7,103 @@ Keystone bind, and occupies a worker for as long as the directory is silent. The
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass, replace
-from datetime import datetime
+from dataclasses import astuple, replace
+from functools import partial
 from typing import Final
 
-from moorage.core.backoff import lockout_delay
-from moorage.core.health import PROBE_AT, Check, Result, Verdict, pending
-from moorage.core.meta import Key
+from moorage.core.digest import json_digest
+from moorage.core.health import Check, Result, pending
 from moorage.keystone.backend.external.state import UNUSABLE, UserLookup
 from moorage.keystone.backend.external.users import find_user
 from moorage.keystone.backend.state import BackendState
-from moorage.keystone.types.backend import READY
+from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.client import IdentityError
 from moorage.openstack.identity.errors import NotConnected
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Credential
+from moorage.runtime.probes import Probe
 
 from .health import lookup_check
-from .probe import FRESH
+from .probing import max_age
 from .result import DIRECTORY_CHECK, LOOKUP_CHECK, ProbeResult
+from .rollout_gate import revision_of
 
 _ANY_NAME: Final = "moorage-probe"
 """A search for any name needs a connection and a bind."""
 _TIMED_OUT: Final = 5.0
 """Seconds after which a failure counts as a timeout, and Keystone's worker may still be waiting."""
+_SHOWS_NOTHING: Final = Check(LOOKUP_CHECK, Result.PASSED, "Connected")
+"""The search for any name did not fail."""
 
 
-@dataclass(frozen=True, slots=True)
-class _Attempt:
-    """`risky_failures` counts the lookups in a row that may have been a failed bind, or have blocked a worker."""
+async def check_lookup(ctx: ReconcileContext, state: BackendState) -> Check | None:
+    """Return None if Keystone cannot or must not be asked, or its response shows nothing."""
+    if state.login_check is not None:
+        return lookup_check(state, state.login_check)
 
-    inputs: object
-    probed: ProbeResult | None = None
-    check: Check | None = None
-    risky_failures: int = 0
-    retry_at: datetime | None = None
+    probed = state.served_directory
+    if probed is None or not _runs_in_every_pod(state):
+        return None
+    if not (probed.responds and probed.user) and not _only_keystone_can_tell(state, probed):
+        return None
+
+    subject = (KIND.resource, state.served.key)
+    last = ctx.probes.latest(subject, LOOKUP_CHECK)
+    is_repeat = last is not None and last.result is not Result.PASSED
+    can_ask = state.identity is not None and state.found is not None
+
+    credential = keystone_credential(ctx, state, LOOKUP_CHECK)
+    probe = Probe(
+        LOOKUP_CHECK,
+        partial(_look_up, state, probed, is_repeat=is_repeat),
+        inputs=(credential, can_ask, probed.probed_at if probed.responds else None),
+        credential=credential,
+        lifetime=lambda check, _failures: max_age(ctx) if check.retry_after is None else check.retry_after,
+        timeout=None,
+    )
+    check = await ctx.probes.check(ctx, subject, probe, until_done=True)
+    return None if check is _SHOWS_NOTHING else check
 
 
-class Lookups:
-    """The latest lookup of each backend."""
+async def _look_up(state: BackendState, probed: ProbeResult, *, is_repeat: bool) -> Check:
+    """`is_repeat` means that the last lookup did not pass either. One lost request changes no verdict."""
+    if state.identity is None or state.found is None:
+        return _missed("Keystone cannot be queried", is_repeat=is_repeat)
 
-    def __init__(self) -> None:
-        self._attempts: dict[Key, _Attempt] = {}
-        self._missed: set[Key] = set()
+    try:
+        lookup, is_risky = await _ask(state, probed)
+        if lookup.result == UNUSABLE and not is_risky:  # a pooled connection may only have gone stale
+            lookup, is_risky = await _ask(state, probed)
+    except NotConnected as error:
+        return _missed(str(error), is_repeat=is_repeat)
+    except IdentityError as error:
+        return _not_asked(str(error))
 
-    def forget(self, key: Key) -> None:
-        self._attempts.pop(key, None)
-        self._missed.discard(key)
+    check = lookup_check(state, lookup)
+    if not is_risky:
+        return check if probed.responds else _SHOWS_NOTHING
+    if not probed.responds:
+        return replace(check, message=f"{check.message}. Neither can the operator: {probed.message}", may_lock=True)
+    return replace(check, may_lock=True) if is_repeat else pending(LOOKUP_CHECK)  # Keystone may only be busy
 
-    async def check(self, state: BackendState, now: datetime) -> Check | None:
-        """Return None if Keystone cannot or must not be asked, or its response shows nothing."""
-        if state.login_check is not None:
-            return lookup_check(state, state.login_check)
 
-        probed = state.served_directory
-        if probed is None or not _runs_in_every_pod(state):
-            return None
-        if not (probed.responds and probed.user) and not _only_keystone_can_tell(state, probed):
-            return None
-        if state.identity is None or state.found is None:
-            return self._miss(state.served.key, "Keystone cannot be queried")
-
-        last = self._last(state, probed, now)
-        is_backing_off = last.retry_at is not None and now < last.retry_at
-        if probed is not last.probed and not is_backing_off:
-            try:
-                last = await _attempt(state, probed, last, now)
-            except NotConnected as error:
-                return self._miss(state.served.key, str(error))
-            except IdentityError as error:
-                last = _Attempt(last.inputs, probed, _not_asked(str(error)), retry_at=now + FRESH)
-
-        self._attempts[state.served.key] = last
-        self._missed.discard(state.served.key)
-        return last.check
-
-    def _miss(self, key: Key, why: str) -> Check:
-        """One failed request changes no verdict."""
-        is_first = key not in self._missed
-        self._missed.add(key)
-        return pending(LOOKUP_CHECK) if is_first else _not_asked(why)
-
-    def _last(self, state: BackendState, probed: ProbeResult, now: datetime) -> _Attempt:
-        inputs = (state.desired, state.served.metadata.annotations.get(PROBE_AT), probed.reason)
-        last = self._attempts.get(state.served.key)
-
-        if last is None and not probed.responds and _failed_before_restart(state):
-            return _Attempt(inputs, None, pending(LOOKUP_CHECK), 1, now + lockout_delay(1))
-        return last if last is not None and last.inputs == inputs else _Attempt(inputs)
+def _missed(why: str, *, is_repeat: bool) -> Check:
+    return replace(_not_asked(why) if is_repeat else pending(LOOKUP_CHECK), retry_after=0.0)
 
 
 def _not_asked(why: str) -> Check:
     return Check(LOOKUP_CHECK, Result.UNTESTABLE, "KeystoneNotAsked", why)
+
+
+def keystone_credential(ctx: ReconcileContext, state: BackendState, use: str) -> Credential:
+    """Describe the password with which Keystone binds, by everything whose change may change the result."""
+    backend = state.served
+    probed = state.served_directory or state.directory
+    delivered = state.external.inputs if state.external else astuple(state.mount)
+    revision = json_digest([revision_of(ctx, backend), probed and probed.reason, delivered])[:16]
+
+    account = probed.account if probed and probed.account else backend.key
+    return Credential(account, (use, revision), revision)
 
 
 def _runs_in_every_pod(state: BackendState) -> bool:
@@ -112,38 +119,6 @@ def _only_keystone_can_tell(state: BackendState, probed: ProbeResult) -> bool:
     health = state.served.status.health
     reached = health.reached if health else None
     return (reached or {}).get(DIRECTORY_CHECK) != probed.addresses
-
-
-def _failed_before_restart(state: BackendState) -> bool:
-    """An operator that keeps restarting must not cause one failed bind each time."""
-    ready = state.stored(READY)
-    if ready is None or not ready.is_true or ready.predates(state.served.metadata.generation):
-        return False
-
-    health = state.served.status.health
-    checks = health.checks if health else None
-    return any((item.name, item.verdict) == (LOOKUP_CHECK, Verdict.FAILING) for item in checks or ())
-
-
-async def _attempt(state: BackendState, probed: ProbeResult, last: _Attempt, now: datetime) -> _Attempt:
-    lookup, is_risky = await _ask(state, probed)
-    if lookup.result == UNUSABLE and not is_risky:  # a pooled connection may only have gone stale
-        lookup, is_risky = await _ask(state, probed)
-
-    check = lookup_check(state, lookup)
-    if not is_risky and probed.responds:
-        return _Attempt(last.inputs, probed, check)
-    if not is_risky:  # a search for any name shows no user, and an unreachable directory is probed often
-        return _Attempt(last.inputs, probed, retry_at=now + FRESH)
-
-    is_first_timeout = probed.responds and last.risky_failures == 0
-    if is_first_timeout:  # Keystone may only be busy
-        return replace(last, probed=probed, check=pending(LOOKUP_CHECK), risky_failures=1)
-
-    failures = last.risky_failures + 1 if last.retry_at else 1
-    if not probed.responds:
-        check = replace(check, message=f"{check.message}. Neither can the operator: {probed.message}")
-    return _Attempt(last.inputs, probed, check, failures, now + lockout_delay(failures))
 
 
 async def _ask(state: BackendState, probed: ProbeResult) -> tuple[UserLookup, bool]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import IntEnum
@@ -77,6 +78,9 @@ class ProbeResult:
     """A connection was neither accepted nor refused."""
     addresses: str = field(default="", compare=False)
     """The probed URLs, without credentials."""
+    account: Hashable = field(default=None, compare=False, repr=False)
+    """Identifies the bind account, whose refusals are counted together."""
+    probed_at: datetime | None = field(default=None, compare=False)
     certificate_expiry: datetime | None = field(default=None, compare=False)
     """The earliest of all servers whose certificate was verified."""
     list_warning: str | None = field(default=None, compare=False)

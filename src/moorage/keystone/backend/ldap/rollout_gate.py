@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import datetime
-from urllib.parse import urlsplit
 
 from moorage.core.cluster_domain import is_cluster_local
 from moorage.core.digest import content_hash, json_digest
@@ -18,11 +17,9 @@ from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.core.meta import Key
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.backend.edits import ldap_edits
 from moorage.keystone.backend.holds.identity_gate import are_forced
 from moorage.keystone.backend.observe_files import data_of, domains_secret
-from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, KEYSTONES
 from moorage.keystone.backend.render import Projection, project, secret_names
 from moorage.keystone.backend.render_inputs import STAND_IN, Data, Fault, RenderInputs
 from moorage.keystone.backend.state import Impact, ProbeResult
@@ -36,9 +33,10 @@ from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
 from moorage.schema.status import stored_rejection
 
+from . import probing
 from .connection import addresses_of
 from .mounted import MountedConfig, mounted_config
-from .probe import PENDING, PROBE_AT, Probes
+from .probe import PENDING, PROBE_AT
 from .result import Hold
 from .target import Target, adds_any, split_urls, target_of
 from .variant import ca_key, conf_key, credentials
@@ -105,7 +103,6 @@ def candidate_of(
     annotations = backend.metadata.annotations or {}
     revision = revision_of(ctx, backend)
     forced = is_forced(annotations, revision, accepts_true=True)
-    target = replace(target, probe_at=annotations.get(PROBE_AT, ""))
     if forced or (inputs.external is not None and inputs.external.domain_config == "API"):
         return Candidate(backend, target, revision, None)
 
@@ -123,29 +120,14 @@ def _is_inside_target(ctx: ReconcileContext, ldap: Ldap) -> bool:
     return bool(ctx.cluster) and any(is_cluster_local(url, localhost=True) for url in split_urls(ldap.url))
 
 
-async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
-    """Start probing in the background, unless a recent result or a recorded backoff applies."""
-    probes = caches_of(ctx).probes
-    key = candidate.backend.key
-    target = await _resolved(ctx, candidate.target)
-    stored = candidate.backend.status.directory_rejection
-    if stored is not None and stored.revision == candidate.revision:
-        probes.restore(key, replace(target, probe_at=stored.probe_at or ""), _from_status(stored, target))
-    if candidate.backend.spec.keystone_ref.is_external:  # an edit may start a trial in the cloud's own workers
-        probes.expire_success(key, target, candidate.revision)
-    probes.begin(key, target, ctx.now)
-    return target
-
-
-async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) -> Verdict:
-    """Wait briefly for the probe of the target that `start` returned, and decide whether to hold the change."""
-    caches = caches_of(ctx)
-    key = candidate.backend.key
-    result, rejection = await _probe(ctx, caches.probes, candidate, target)
+async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
+    """Wait briefly for the probes, and decide whether to hold the change."""
+    subject = (KIND.resource, candidate.backend.key)
+    result, rejection = await _probe_declared(ctx, candidate)
 
     mounted = candidate.replaces
     if mounted is None:
-        caches.mounted_probes.forget(key)
+        ctx.probes.forget(subject, probing.MOUNTED)
         hold = _hold_first_file(candidate, result, rejection) if candidate.is_first else None
         return Verdict(result, _to_status(candidate, rejection), hold)
 
@@ -162,8 +144,8 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) 
 
     if was_rejected and served is not None and served.impact:
         # The mounted settings stopped working, perhaps because the directory now has the new password.
-        caches.probes.retry_once(key)
-        result, rejection = await _probe(ctx, caches.probes, candidate, target)
+        ctx.probes.retry_once(subject, probing.DECLARED, ctx.now())
+        result, rejection = await _probe_declared(ctx, candidate)
         declared = _declared_result(candidate, mounted, result, rejection)
 
     cause = result if adds_any(result.silent, mounted.ldap.url) else rejection or result
@@ -233,9 +215,8 @@ async def _probe_mounted(ctx: ReconcileContext, candidate: Candidate, mounted: M
     if _is_inside_target(ctx, mounted.ldap):
         return None
 
-    target = await _resolved(ctx, _mounted_target(candidate, mounted))
-    result, _ = await _probe(ctx, caches_of(ctx).mounted_probes, candidate, target)
-    return result
+    target = _mounted_target(candidate, mounted)
+    return await probing.result_of(ctx, candidate.backend, probing.MOUNTED, target, candidate.revision, is_change=True)
 
 
 def _hold_first_file(candidate: Candidate, result: ProbeResult, rejection: ProbeResult | None) -> Hold | None:
@@ -258,29 +239,26 @@ def _mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:
     declared = candidate.target
     ca = declared.ca if candidate.backend.spec.keystone_ref.is_external else mounted.ca
     target = target_of(mounted.ldap, mounted.extra, mounted.credentials, ca)
-    return replace(target, ca_secret=declared.ca_secret, probe_at=declared.probe_at)
+    return replace(target, ca_secret=declared.ca_secret)
 
 
 def _only_lacks_members(rejection: ProbeResult) -> bool:
     return rejection.impact is Impact.NO_GROUPS and rejection.responds and not rejection.may_fail_logins
 
 
-async def _probe(
-    ctx: ReconcileContext, probes: Probes, candidate: Candidate, target: Target
-) -> tuple[ProbeResult, ProbeResult | None]:
+async def _probe_declared(ctx: ReconcileContext, candidate: Candidate) -> tuple[ProbeResult, ProbeResult | None]:
+    """Return the latest result, and the directory's last rejection, which outlasts an outage."""
     backend = candidate.backend
+    result = await probing.result_of(
+        ctx, backend, probing.DECLARED, candidate.target, candidate.revision, is_change=candidate.is_change
+    )
+    if result.impact:
+        return result, result
 
-    def enqueue() -> None:
-        ctx.enqueue(KIND.resource, backend.key)
-        if candidate.is_change:
-            parents = EXTERNAL_KEYSTONES if backend.spec.keystone_ref.is_external else KEYSTONES
-            ctx.enqueue(parents, _keystone_key(backend))
-
-    return await probes.check(backend.key, target, ctx.now, enqueue)
-
-
-def _keystone_key(backend: KeystoneIdentityBackend) -> Key:
-    return Key(backend.metadata.namespace, backend.spec.keystone_ref.name)
+    stored = backend.status.directory_rejection
+    if result.responds or stored is None or stored.revision != candidate.revision:
+        return result, None
+    return result, _from_status(stored, candidate.target)
 
 
 def revision_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
@@ -311,16 +289,6 @@ def _replaced_config(
     return mounted_config(backend.spec.domain.name, mounted, desired.files)
 
 
-async def _resolved(ctx: ReconcileContext, target: Target) -> Target:
-    """Add the addresses that Service names have in one-machine mode."""
-    try:
-        hosts = dict.fromkeys(urlsplit(url).hostname or "" for url in target.urls)
-    except ValueError:  # one malformed URL must not fail the reconcile of the whole Keystone
-        return target
-    pairs = [(host, await ctx.http.address(host)) for host in hosts]
-    return replace(target, addresses=tuple((host, address) for host, address in pairs if address))
-
-
 def _to_status(candidate: Candidate, rejection: ProbeResult | None) -> DirectoryRejection | None:
     if rejection is None:
         return None
@@ -333,7 +301,7 @@ def _to_status(candidate: Candidate, rejection: ProbeResult | None) -> Directory
             "impact": rejection.impact.value,
             "failedBinds": rejection.failed_binds or None,
             "retryAt": format_timestamp(rejection.retry_at) if rejection.retry_at else None,
-            "probeAt": (candidate.target.probe_at or None) if rejection.retry_at else None,
+            "probeAt": candidate.backend.metadata.annotations.get(PROBE_AT) if rejection.retry_at else None,
         }
     )
 

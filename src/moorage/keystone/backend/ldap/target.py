@@ -33,7 +33,6 @@ class Target:
     Args:
         ca_secret: name of the Secret that `ca` comes from.
         addresses: the IP address that Keystone sees for each host name.
-        probe_at: the annotation value, which triggers a probe when it changes.
         chase_referrals: None if the option is unset.
         enabled_attribute: the declared attribute from which Keystone reads whether a user is enabled, if any.
         enabled_filter: matches the users whom that attribute probably enables.
@@ -54,7 +53,6 @@ class Target:
     subtree: bool
     ca_secret: str = ""
     addresses: tuple[tuple[str, str], ...] = ()
-    probe_at: str = ""
     name_attribute: str = "sn"
     id_attribute: str = "cn"
     groups: Tree | None = None

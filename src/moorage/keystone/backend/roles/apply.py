@@ -8,14 +8,14 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TypeVar
 
-from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.backend.state import BackendState, Failure, Plan
 from moorage.openstack.identity.access import Grant
 from moorage.openstack.identity.client import Identity, IdentityError, NotFound
+from moorage.openstack.identity.errors import ServerFailed
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .backoff import may_be_failed_bind
+from .backoff import may_be_failed_bind, note_failure
 from .state import GrantRoles, RevokeRoles, RolePlan
 
 Item = TypeVar("Item")
@@ -73,7 +73,9 @@ async def _send(
             await request(grant)
         except IdentityError as error:
             if may_be_failed_bind(error):
-                caches_of(ctx).role_backoffs.note(state, error, ctx.now())
+                note_failure(ctx, state, error)
+                return error
+            if isinstance(error, ServerFailed):  # each further request could block another worker
                 return error
             first = first or error
     return first

@@ -8,11 +8,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from moorage.keystone.backend.caches import caches_of
+from moorage.keystone.backend.ldap.lookups import keystone_credential
 from moorage.keystone.backend.state import BackendState
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
 
-from .backoff import lookup_inputs
+from .backoff import GROUP_LOOKUP, attempts_of, backoff_reason, note_failure
 from .decide_directory import may_look_up_groups
 from .desired import group_names
 from .group_cache import GroupCache
@@ -27,8 +28,7 @@ async def with_directory_roles(ctx: ReconcileContext, state: BackendState) -> Ba
     if spec.type != "LDAP" or not (spec.groups or recorded_groups(state.served)):
         return state
 
-    caches = caches_of(ctx)
-    state = replace(state, group_lookup=GroupLookup(backoff=caches.role_backoffs.reason(state, ctx.now())))
+    state = replace(state, group_lookup=GroupLookup(backoff=backoff_reason(ctx, state)))
     if state.identity is None or state.terminating or not spec.groups or not may_look_up_groups(state):
         return state
 
@@ -41,20 +41,21 @@ async def with_directory_roles(ctx: ReconcileContext, state: BackendState) -> Ba
         if expired := groups.expired(sorted(to_grant), ctx.now()):
             roles = await _look_up(ctx, state, state.identity, groups, expired)
     except IdentityError as error:
-        caches.role_backoffs.note(state, error, ctx.now())
+        note_failure(ctx, state, error)
         return replace(state, group_lookup=GroupLookup(error=str(error)))
 
     ambiguous = tuple(name for name, ids in sorted(groups.ids.items()) if len(ids) > 1)
     state = replace(state, roles=roles, group_lookup=GroupLookup(done=True, ambiguous=ambiguous))
     if roles.grants.issuperset(roles.resolved.values()) and not undeclared(state):
-        caches.role_backoffs.forget(state.served.key)
+        attempts_of(ctx, state).accepted()
     return state
 
 
 def _group_cache(ctx: ReconcileContext, state: BackendState) -> GroupCache:
     caches = caches_of(ctx).directory_groups
     key = state.served.key
-    inputs = (state.domain_id, group_names(state.served.spec), lookup_inputs(state))
+    credential = keystone_credential(ctx, state, GROUP_LOOKUP)
+    inputs = (state.domain_id, group_names(state.served.spec), state.served.metadata.annotations, credential)
 
     if key not in caches or caches[key].inputs != inputs:
         caches[key] = GroupCache(inputs)
