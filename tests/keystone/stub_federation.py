@@ -56,7 +56,7 @@ class Federated:
             web.get(f"{one}/protocols", self._list_protocols), web.put(protocol, self._put_protocol),
             web.patch(protocol, self._patch_protocol), web.delete(protocol, self._delete_protocol),
             web.get("/v3/groups", self._list_groups), web.post("/v3/groups", self._post_group),
-            web.delete("/v3/groups/{id}", self._delete_group),
+            web.get("/v3/groups/{id}", self._get_group), web.delete("/v3/groups/{id}", self._delete_group),
             web.get("/v3/roles", self._list_roles), web.post("/v3/roles", self._post_role),
             web.delete("/v3/roles/{id}", self._delete_role),
             web.get("/v3/projects", self._list_projects), web.post("/v3/projects", self._post_project),
@@ -254,6 +254,10 @@ class Federated:
         return web.json_response(
             {"groups": _filtered(self.groups, request, "domain_id", "name"), "links": {"next": None}}
         )
+
+    async def _get_group(self, request: web.Request) -> web.Response:
+        group = self.groups.get(request.match_info["id"])
+        return web.json_response({"group": group}) if group else absent("group", request.match_info["id"])
 
     async def _post_group(self, request: web.Request) -> web.Response:
         return self._post(self.groups, "group", (await request.json())["group"])

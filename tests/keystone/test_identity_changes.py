@@ -8,9 +8,11 @@ from tests.keystone.backend.waiting import settle
 from tests.keystone.service import federated, given
 from tests.keystone.service.harness import api_server, keystone_harness
 
+from moorage.apiserver.patch import merge_patch
 from moorage.app.triggers import held_change
 from moorage.core.meta import Key
 from moorage.keystone.backend import KIND
+from moorage.keystone.backend.admission import _edit_warnings
 from moorage.keystone.service.conf import ConfigInputs, config_files, overridden
 from moorage.keystone.types.backend import FORCE_ROLLOUT
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -88,6 +90,43 @@ async def test_true_forces_one_edit_until_it_is_set_again(env):
     assert await projected(env) == HELD
     await annotate(env, "true")
     await roll_out(env)
+
+
+async def warnings_with_true(env, ldap):
+    stored = await env.stored()
+    edited = merge_patch(stored, {"metadata": {"annotations": {FORCE_ROLLOUT: "true"}}, "spec": {"ldap": ldap}})
+    return " ".join(_edit_warnings(KIND.parse(edited), stored))
+
+
+async def test_warnings_say_what_true_forces(env):
+    await env.backend()
+    await roll_out(env)
+    assert "the change is forced" in await warnings_with_true(env, BY_MAIL)
+
+    await annotate(env, "true")
+    await roll_out(env)
+    assert "held back until forced" in await warnings_with_true(env, BY_MAIL)
+    assert "even if they fail" in await warnings_with_true(env, {"users": {"treeDN": "ou=typo"}})
+    assert not await warnings_with_true(env, {})
+
+
+async def test_only_user_ids_in_effect_need_confirmation(env):
+    await env.backend()
+    await env.edit(ldap={"groups": {"treeDN": "ou=groups"}})
+    await roll_out(env)
+
+    await env.edit(ldap={"groups": {"idAttribute": "gidNumber"}})
+    assert await projected(env) == HELD
+    await force(env)
+    assert "IDChangeForced" not in str(await env.stored())
+
+    await env.edit(ldap=BY_MAIL)
+    await annotate(env, "true")
+    await settle(env)
+    assert "IDChangeForced" not in str(await env.stored())
+
+    await roll_out(env)
+    assert "IDChangeForced" in str(await env.stored())
 
 
 async def test_an_edit_is_held_while_the_backend_is_not_mounted(env):

@@ -10,6 +10,7 @@ from tests.real.certificates import Authority
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
+from moorage.keystone.backend.reference import KEYSTONES
 from moorage.runtime import probes
 
 pytestmark = pytest.mark.slow
@@ -134,6 +135,39 @@ async def test_untestable_provider_is_unknown_and_holds_nothing(env, options):
     await env.secret("client", clientSecret="untested")
     await assert_rolled_out(env, "untested")
     assert (await verdict(env))[0] == "Unknown"
+
+
+@on_both
+@pytest.mark.parametrize("ending", ["accepted", "rejected", "forced"])
+async def test_change_waits_during_a_rate_limit(env, ending):
+    before = await serve(env)
+    env.provider = StubProvider(accepted=(429, {}), rejected=(429, {}))
+    await env.settle()
+
+    await env.secret("client", clientSecret="next-secret")
+    await assert_held(env, SECRET, before)
+    assert "rejections" not in (await env.get("staff"))["status"]
+
+    if ending == "rejected":
+        env.provider = StubProvider()
+        await assert_held(env, SECRET, before)
+        return
+
+    if ending == "forced":
+        await force(env)
+    else:
+        env.provider = StubProvider("next-secret")
+    await assert_rolled_out(env, "next-secret")
+
+
+@pytest.mark.parametrize("env", ["Keystone"], indirect=True)
+async def test_held_secret_leaves_the_keystone_ready(env):
+    before = await serve(env)
+    await env.secret("client", clientSecret="mistyped")
+    await assert_held(env, SECRET, before)
+
+    assert await env.reason("Ready", "keystone", KEYSTONES) == "AllReady"
+    assert "held back for staff" in str(await env.condition("IdentityBackendsReady", "keystone", KEYSTONES))
 
 
 async def test_only_the_revision_forces(env):

@@ -59,15 +59,18 @@ def combined(changes: Iterable[HeldChange | None]) -> HeldChange | None:
         return next(iter(objections), None)
 
     first = objections[0]
-    revisions = dict.fromkeys(item.revision for item in objections if item.revision)
     return HeldChange(
         cause=first.cause,
-        revision=_REVISION_SEPARATOR.join(revisions) if first.revision else "",
+        revision=joined_revision(*(item.revision for item in objections)) if first.revision else "",
         message=". Also: ".join(item.message for item in objections),
         fields=tuple(dict.fromkeys(path for item in objections for path in item.fields)),
         in_effect={path: value for item in objections for path, value in (item.in_effect or {}).items()},
         objections=objections,
     )
+
+
+def joined_revision(*revisions: str) -> str:
+    return _REVISION_SEPARATOR.join(dict.fromkeys(filter(None, revisions)))
 
 
 def held_change_of(obj: Mapping[str, Any]) -> HeldChange | None:
@@ -119,7 +122,9 @@ def revision_of(edits: Sequence[Edit]) -> str:
     return f"{ID_REVISION_PREFIX}{content_hash({'edits': values.encode()})[:8]}"
 
 
-def held_warnings(edits: Sequence[Edit], annotations: Mapping[str, str] | None = None) -> list[str]:
+def held_warnings(
+    edits: Sequence[Edit], annotations: Mapping[str, str] | None = None, *, accepts_true: bool = False
+) -> list[str]:
     """Build the admission warnings for edits that the controller holds back, unless the annotations force them.
 
     Admission compares with the stored object, not with the running pods, so it may take a revert for an edit.
@@ -128,7 +133,7 @@ def held_warnings(edits: Sequence[Edit], annotations: Mapping[str, str] | None =
     outcome = (
         f"unless it is a revert, the change is held back until forced with the annotation {FORCE_ROLLOUT}={revision}"
     )
-    if is_forced(annotations, revision):
+    if is_forced(annotations, revision, accepts_true=accepts_true):
         outcome = "the change is forced, and will be rolled out"
     return [f"{edit}; {outcome}" for edit in edits]
 

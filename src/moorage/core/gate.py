@@ -17,21 +17,26 @@ class Decision(Enum):
     """The settings are rejected, and the status must store that."""
 
 
-def decide(served: Result, declared: Result, *, was_rejected: bool, is_rotation: bool = False) -> Decision:
+def decide(
+    served: Result, declared: Result, *, was_rejected: bool, is_rotation: bool = False, has_passed: bool = False
+) -> Decision:
     """Compare the tests of the settings in effect and of the declared ones.
 
     `is_rotation` means that the server refuses both a new credential and the one in effect. The old one may have locked
     the account, so keeping it protects nothing.
+
+    `has_passed` means that the settings in effect pass, or passed when they were last tested. An inconclusive test of
+    the declared ones is then worth repeating.
     """
     if declared is Result.PASSED or is_rotation:
         return Decision.ROLL_OUT
     if was_rejected:
         return Decision.HOLD  # an outage does not make a typo right
-    if declared is Result.UNTESTABLE:
+    if declared is Result.UNTESTABLE and not has_passed:
         return Decision.ROLL_OUT
     if served in (Result.FAILED, Result.UNREACHABLE):
         return Decision.ROLL_OUT  # it may be the repair
-    if Result.PENDING in (served, declared):
+    if Result.PENDING in (served, declared) or declared is Result.UNTESTABLE:
         return Decision.WAIT
     return Decision.HOLD
 

@@ -15,6 +15,7 @@ import zlib
 from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Final
 
@@ -24,6 +25,7 @@ from aiohttp.abc import AbstractResolver
 from yarl import URL
 
 from moorage.core.addresses import Network, port_refusal, refusal
+from moorage.core.backoff import parse_retry_after
 from moorage.core.urls import without_user
 
 from .connector import Connector
@@ -59,6 +61,7 @@ class _Refused(Exception):
 class Reply:
     status: int
     body: bytes = field(repr=False)
+    retry_after: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +101,8 @@ class Guard:
         tls = _context(roots) if verify or not is_anonymous else False
 
         async with self._request(url, tls, form, headers) as response:
-            return Reply(response.status, await _body(response, limit) if limit else b"")
+            retry_after = parse_retry_after(response.headers.get("Retry-After"), datetime.now(UTC))
+            return Reply(response.status, await _body(response, limit) if limit else b"", retry_after)
 
     @asynccontextmanager
     async def _request(

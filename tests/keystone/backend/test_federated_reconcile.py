@@ -671,6 +671,7 @@ async def test_a_remote_id_stays_until_a_long_issuer_is_rolled_out(env: Harness)
 async def test_only_a_project_domain_selects_mapping_schema_2(env: Harness) -> None:
     await attached(env)
     assert env.stub.federated.mappings["acme-mapping"]["schema_version"] == "1.0"
+    env.stub.add("tenants")
     project = {"name": "sandbox", "domain": {"name": "tenants"}, "roles": [{"name": "member"}]}
     await env.edit(mappings=[{**RULES[0], "local": [{"user": {"name": "{0}"}, "projects": [project]}]}])
     await settle(env)

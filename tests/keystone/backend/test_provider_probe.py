@@ -32,6 +32,7 @@ PROVIDERS = {
     "unknown-error": (BAD_CODE, (400, {"error": "invalid_request"}), UNKNOWN),
     "firewall": ((403, "denied"), (403, "denied"), UNKNOWN),
     "rate-limit": ((429, {"error": "invalid_client"}), (429, {}), UNKNOWN),
+    "crash-on-code": ((500, ""), BAD_CLIENT, (Result.UNTESTABLE, Result.FAILED)),
     "not-text": ((400, {"error": [1]}), (400, []), UNKNOWN),
     "gateway-error": ((503, ""), (503, ""), (Result.UNREACHABLE, Result.UNREACHABLE)),
 }
@@ -74,6 +75,8 @@ def server(tmp_path):
 
     def respond(request):
         requests.append(request)
+        if request.path.startswith("/busy"):
+            return Response(429, "", headers={"Retry-After": "600"})
         if request.path == "/typo":
             return Response(404, "")
         return Response(307, "", headers={"Location": "/moved"}) if "old" in request.path else Response(*BAD_CLIENT)
@@ -108,6 +111,13 @@ async def test_secret_reaches_no_refused_untrusted_or_redirected_address(server)
 async def test_sign_on_page_may_have_a_private_ca(server):
     assert (await run(Endpoint(Role.SIGN_ON, server.url, ""))).passed
     assert (await run(Endpoint(Role.SIGN_ON, f"{server.url}/typo", ""))).fails
+
+
+async def test_rate_limit_is_unclear_and_delays_the_next_probe(server):
+    url = f"{server.url}/busy"
+    for endpoint in (token_endpoint("s", url, server.roots), Endpoint(Role.SIGN_ON, url, "")):
+        check = await run(endpoint)
+        assert (check.reason, check.retry_after) == ("ResponseUnclear", 600)
 
 
 async def test_form_is_never_sent_unverified(server):

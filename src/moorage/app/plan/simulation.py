@@ -25,6 +25,7 @@ from moorage.keystone.backend.decide_deletion import CREATE_GRACE_SECONDS
 from moorage.keystone.backend.external.state import IGNORED, UserLookup
 from moorage.keystone.backend.federation.sidecar import provider_name
 from moorage.keystone.backend.holds import causes
+from moorage.keystone.backend.holds.mapping_gate import missing_objects
 from moorage.keystone.backend.ldap.probe import PENDING
 from moorage.keystone.backend.markers import owner_of
 from moorage.keystone.backend.observe import observe
@@ -73,7 +74,7 @@ async def simulate(
 
         await simulation.converge(held=False)
         backends = simulation.declared_backends()
-        simulation.warnings += simulation.bypassed_edits()
+        simulation.warnings += simulation.mapping_warnings()
         remaining, unread = await simulation.remaining_roles()
 
         for _ in range(_MAX_HOLDS):
@@ -169,9 +170,10 @@ class _Simulation:
 
         raise ExternalError("plan", f"the controllers did not settle in {MAX_ROUNDS} rounds", "Report this as a bug")
 
-    def bypassed_edits(self) -> list[str]:
-        states = (state for state in self._last_states.values() if not state.terminating)
-        return [f"{state.served.key}: {warning}" for state in states if (warning := bypassed_edit(state))]
+    def mapping_warnings(self) -> Iterator[str]:
+        for key, state in self._last_states.items():
+            warnings = () if state.terminating else (bypassed_edit(state), *missing_objects(state))
+            yield from (f"{key}: {warning}" for warning in warnings if warning)
 
     async def remaining_roles(self) -> tuple[list[RemainingRole], list[Gap]]:
         remaining = []

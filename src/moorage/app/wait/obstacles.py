@@ -37,10 +37,10 @@ def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
 
 
 def _grace(obj: JsonObject, held: HeldChange, *, after_change: bool) -> float | None:
-    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause != causes.SUSPECTED_TYPO):
+    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause not in causes.TYPOS):
         return None
 
-    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS, causes.SUSPECTED_TYPO):
+    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS, *causes.TYPOS):
         return HOLD_SECONDS
     if not after_change or held.cause in _DURING_ROLLOUT:
         return None

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.mapping.references import Reference, references_in
 from moorage.keystone.mapping.schema import fault
 
 from .snapshot import Collection, GroupRef, Snapshot
@@ -62,25 +63,22 @@ class Rule:
         return {role["name"] for project in self._projects() for role in project["roles"]}
 
     def role_names(self) -> set[str]:
-        return set(filter(_is_literal, self.roles()))
+        return {role.name for role in self._named("role")}
 
     def domains(self) -> Iterator[JsonObject]:
         """Yield the domains that the rule names literally."""
-        parts = [part for local in self.local for part in (local.get("user"), local.get("group")) if part]
-        for part in (*parts, *self._projects(), *(local for local in self.local if "groups" in local)):
-            if (domain := part.get("domain")) and all(map(_is_literal, domain.values())):
-                yield domain
+        return (domain._asdict() for domain in self._named("domain"))
 
     def groups(self, snapshot: Snapshot) -> Iterator[GroupRef]:
         """Yield the groups that the rule names literally, unless their domain is unknown."""
-        for local in self.local:
-            group = local.get("group", {})
-            yield from (
-                GroupRef(id=id) for id in (group.get("id"), *_listed(local.get("group_ids"))) if _is_literal(id)
-            )
-            for holder, names in ((group, [group.get("name")]), (local, _listed(local.get("groups")))):
-                if any(names) and (domain_id := snapshot.domain_id(holder.get("domain", {}))):
-                    yield from (GroupRef(name=name, domain_id=domain_id) for name in names if _is_literal(name))
+        for group in self._named("group"):
+            if group.domain is None:
+                yield GroupRef(id=group.id)
+            elif domain_id := snapshot.domain_id(group.domain._asdict()):
+                yield GroupRef(name=group.name, domain_id=domain_id)
+
+    def _named(self, kind: str) -> Iterator[Reference]:
+        return (item for item in references_in(self.local) if item.kind == kind)
 
     def _projects(self) -> Iterator[JsonObject]:
         return (project for local in self.local for project in local.get("projects", ()))
@@ -111,15 +109,6 @@ def _rules_in(snapshot: Snapshot, mappings: Iterable[str]) -> Iterator[Rule]:
         for number, rule in enumerate(snapshot.mappings.items[id]["rules"]):
             if not rule_fault(rule):
                 yield Rule(id, number, rule["remote"], rule["local"])
-
-
-def _is_literal(text: str | None) -> bool:
-    return text is not None and text != "" and "{" not in text
-
-
-def _listed(text: str | None) -> list[str]:
-    """Split a literal list. Keystone also accepts JSON and Python lists here, which are not checked."""
-    return text.split(";") if text and _is_literal(text) and not text.startswith(("[", "JSON:")) else []
 
 
 def _texts(node: Any) -> Iterator[str]:

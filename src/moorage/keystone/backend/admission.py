@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from pydantic import ValidationError
 
-from moorage.core.edits import held_warnings
+from moorage.core.edits import FORCE_ROLLOUT, held_warnings, is_forced
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, ResourceType, text_at
 from moorage.keystone.types.backend import (
@@ -237,8 +237,17 @@ def _edit_warnings(backend: KeystoneIdentityBackend, old: JsonObject | None) -> 
     except ValidationError:
         return
     previous = identity_gate.accepted_backend(stored) or stored
-    yield from held_warnings(identity_gate.pending_edits(previous, backend), backend.metadata.annotations)
+    annotations = backend.metadata.annotations
+    edits = identity_gate.pending_edits(previous, backend)
+    yield from held_warnings(edits, annotations, accepts_true=identity_gate.accepts_true(stored))
     yield from risky_edits(previous.spec, backend.spec)
+
+    is_edited = (stored.spec.ldap, stored.spec.extra_options) != (backend.spec.ldap, backend.spec.extra_options)
+    if backend.spec.ldap and is_edited and is_forced(annotations, accepts_true=True):
+        yield (
+            f'metadata.annotations[{FORCE_ROLLOUT}]: "true" rolls out LDAP settings even if they fail their test and'
+            " stop every login; remove it, and force single changes with `moorage force-rollout`"
+        )
 
 
 def _check_sidecar_names(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:

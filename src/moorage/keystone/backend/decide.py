@@ -91,14 +91,17 @@ def _federated(state: BackendState) -> Plan | Outcome | Finalized:
     if plan is not None and state.failure is None:
         return plan
     outcomes = [result for result in results if isinstance(result, Outcome)]
-    return Done(after=HEALTHY_POLL) if state.is_external and not outcomes else _combine(outcomes)
+    if outcomes:
+        return _combine(outcomes)
+
+    if state.objects and state.objects.awaits_references:
+        return Done(after=OBJECT_POLL)
+    return Done(after=HEALTHY_POLL) if state.is_external else Done()
 
 
 def _combine(outcomes: Iterable[Outcome]) -> Outcome:
     """Prefer a failure. Otherwise return the first outcome, with the shortest retry delay."""
     found = list(outcomes)
-    if not found:
-        return Done()
     failed = next((item for item in found if isinstance(item, Failed)), None)
     if failed is not None:
         return failed

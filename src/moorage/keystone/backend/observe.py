@@ -37,6 +37,7 @@ from .federation.status_details import details_of
 from .holds import identity_gate, provider_gate
 from .holds.causes import with_objection
 from .holds.fallback import with_fallback
+from .holds.mapping_gate import with_working_rules
 from .ldap import rollout_gate
 from .ldap.lookups import check_lookup
 from .observe_conflicts import conflicts_of, successors_of
@@ -94,7 +95,7 @@ async def observe(ctx: ReconcileContext, key: Key, *, monitors: bool = True) -> 
         state = await external.with_directory(ctx, await _query(ctx, state, inputs), directory)
     else:
         state = await external.with_web_server(ctx, await _query(ctx, state, inputs), cloud)
-    state = await with_directory_roles(ctx, state)
+    state = await with_directory_roles(ctx, with_working_rules(state))
 
     if state.identity and state.identity.is_rejected:  # the Keystone's status keeps that across a restart
         ctx.enqueue(keystone_type(obj), keystone_key(obj))

@@ -44,6 +44,7 @@ from .federation.decide import OBJECT_RULES
 from .federation.decide_mappings import MAPPING_RULES, nothing_is_foreign
 from .health import checks_of
 from .holds import causes, identity_gate
+from .holds.mapping_gate import held_rules
 from .ldap import result as probe_result
 from .markers import is_marked_by
 from .render import Fault
@@ -155,8 +156,8 @@ def report(state: BackendState, outcome: Outcome) -> Report:
 
 
 def _held(state: BackendState, found: Sequence[Condition]) -> HeldChange | None:
-    """A held schema and a held removal come last, because they delay nothing else."""
-    return combined((_held_settings(state, found), _held_schema(state), suspected_typo(state)))
+    """Held rules, schemas and removals come last, because they delay nothing else."""
+    return combined((_held_settings(state, found), held_rules(state), _held_schema(state), suspected_typo(state)))
 
 
 def _held_settings(state: BackendState, found: Sequence[Condition]) -> HeldChange | None:
@@ -332,6 +333,9 @@ def _federated(state: BackendState, domain: Condition) -> tuple[Condition, ...]:
 def _of_applied_generation(state: BackendState, mappings: Condition) -> Condition:
     """While the declared rules are held back, MappingsReady describes those of an earlier generation."""
     stored = state.stored(MAPPINGS_READY)
+    if mappings.reason == CHANGE_HELD_BACK:
+        return mappings
+
     held = state.held_for(*causes.EDITS) or state.holds_rules
     return replace(mappings, observed_generation=stored.observed_generation) if held and stored else mappings
 

@@ -19,6 +19,7 @@ from moorage.core.meta import is_terminating, key_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
 from moorage.keystone.addresses import SAML_SUFFIX
+from moorage.keystone.backend.holds.causes import PROVIDER_GATE
 from moorage.keystone.types.service import PUBLIC_ENDPOINT_READY
 from moorage.openstack.database import database_name
 from moorage.openstack.external.autoscaling import autoscaled
@@ -115,7 +116,7 @@ def identity_backends(state: KeystoneState) -> RuleResult:
     if state.inputs.unparseable:
         message = f"Correct the backends that cannot be parsed: {_listed(state.inputs.unparseable, '; ')}"
         return Waiting("WaitingForBackends", message + (f". {waiting_for(state)}" if found.excluded else "") + stale)
-    if found.excluded:
+    if not all(item.held and item.reason == PROVIDER_GATE for item in found.excluded):
         return Waiting("WaitingForBackends", waiting_for(state) + stale)
     if why := _not_rolled_out(state):
         return Waiting("WaitingForRollout", why + stale)

@@ -9,7 +9,7 @@ from typing import Literal
 from moorage.core.meta import JsonObject
 
 from .directory import is_mapped_id
-from .errors import IncompleteList
+from .errors import IncompleteList, NotFound
 from .requests import Caller, member, quoted
 
 
@@ -40,6 +40,12 @@ class Access:
         """Return a group's ID, or "" if it does not exist."""
         return _named(await self._caller.pages("/groups", "groups", {"domain_id": domain, "name": name}), name)
 
+    async def has_group(self, id: str) -> bool:
+        try:
+            return bool(await self._caller.call("GET", f"/groups/{quoted(id)}"))
+        except NotFound:
+            return False
+
     async def directory_groups(self, domain: str, name: str) -> list[str]:
         """Return the ID of each group that the domain's directory finds by this name, which need not be unique."""
         response = await self._caller.call("GET", "/groups", params=[("domain_id", domain), ("name", name)])
@@ -63,6 +69,9 @@ class Access:
                 raise
             found = [role for name in needed for role in await self._caller.pages("/roles", "roles", {"name": name})]
         return _by_name(item for item in found if not item.get("domain_id"))
+
+    async def has_domain_role(self, domain: str, name: str) -> bool:
+        return name in _by_name(await self._caller.pages("/roles", "roles", {"domain_id": domain, "name": name}))
 
     async def project(self, domain: str, name: str) -> str:
         """Return a project's ID, or "" if it does not exist."""

@@ -12,6 +12,7 @@ from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.federation import reusable_names
 from moorage.keystone.backend.federation.mapping_validation import check_local, check_placeholders, slowness
 from moorage.keystone.mapping.matching import NotAPattern, compiled
+from moorage.keystone.mapping.references import Reference
 from moorage.keystone.mapping.regex_exponential import is_exponential
 from moorage.keystone.mapping.rules import LISTS
 from moorage.openstack.audit.findings import reaches
@@ -142,14 +143,10 @@ def _placeholders(rule: Rule) -> Iterator[Finding]:
 
 def _missing_objects(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     for group in snapshot.missing_groups.intersection(rule.groups(snapshot)):
-        if group.id:
-            why = f"no group has the ID {group.id}, so matching logins fail"
-        else:
-            why = f"domain {snapshot.domain_name(group.domain_id)} has no group {group.name}, so users lack its roles"
-        yield Finding("rule-group-missing", rule.label, why)
+        home = None if group.id else Reference("domain", name=snapshot.domain_name(group.domain_id))
+        yield Finding("rule-group-missing", rule.label, Reference("group", group.id, group.name, home).absence)
     for name in rule.role_names() & snapshot.missing_roles:
-        yield Finding("rule-role-missing", rule.label, f"there is no role {name}, so matching logins fail")
+        yield Finding("rule-role-missing", rule.label, Reference("role", name=name).absence)
     for domain in rule.domains() if snapshot.domains.is_complete else ():
         if snapshot.domain_id(domain) is None:
-            named = domain.get("id") or domain.get("name")
-            yield Finding("rule-domain-missing", rule.label, f"there is no domain {named}")
+            yield Finding("rule-domain-missing", rule.label, Reference(**domain).absence)

@@ -8,6 +8,7 @@ from moorage.core.edits import HeldChange
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.backend.adoption.decide import provider_is_adopted
 from moorage.keystone.backend.holds.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
+from moorage.keystone.backend.holds.mapping_gate import held_rules
 from moorage.keystone.backend.roles.decide import names_are_resolved, roles_are_granted, undeclared_roles_are_revoked
 from moorage.keystone.backend.roles.state import RolePlan
 from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, failed
@@ -89,6 +90,10 @@ def groups_exist(state: BackendState) -> RuleResult:
     return CreateGroups(state.domain_id, missing) if missing else None
 
 
+def no_rule_is_held(state: BackendState) -> RuleResult:
+    return outcome_of(held_rules(state), after=OBJECT_POLL)
+
+
 def schema_is_current(state: BackendState) -> RuleResult:
     obstacle = state.objects.schema_obstacle if state.objects else None
     if not isinstance(obstacle, SchemaRefusal):
@@ -114,4 +119,4 @@ LOGIN_PREREQUISITES: Final[tuple[Rule, ...]] = (
     roles_are_granted,
     names_are_resolved,
 )
-MAPPING_RULES: Final[tuple[Rule, ...]] = (*LOGIN_PREREQUISITES, schema_is_current)
+MAPPING_RULES: Final[tuple[Rule, ...]] = (*LOGIN_PREREQUISITES, no_rule_is_held, schema_is_current)

@@ -7,6 +7,8 @@ from dataclasses import replace
 from typing import Final
 
 from moorage.core.health import Check, Result
+from moorage.core.listing import join_limited
+from moorage.keystone.backend.holds.mapping_gate import OBJECT_MISSING, missing_objects
 from moorage.keystone.backend.render_inputs import Expired
 from moorage.keystone.backend.state import BackendState
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY, KIND
@@ -14,12 +16,17 @@ from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY, KIND
 from .ownership import owned_providers
 
 _LOGINS: Final = "Logins"
+_MAPPING: Final = "Mapping"
 
 
 def provider_checks(state: BackendState) -> tuple[Check, ...]:
     key = state.served.key
     probe_again = f"moorage reconcile {KIND.kind} {key.name} -n {key.namespace}"
-    checks = [*_obstacles(state), *(replace(check, next_command=probe_again) for check in state.provider)]
+    checks = [
+        *_obstacles(state),
+        *_mapping_failure(state),
+        *(replace(check, next_command=probe_again) for check in state.provider),
+    ]
 
     if state.served.spec.saml:
         message = "SAML offers no way to test the registration at the provider, so only a login can"
@@ -43,6 +50,16 @@ def _obstacles(state: BackendState) -> Iterator[Check]:
         yield Check(_LOGINS, Result.UNTESTABLE, "NotServed", "the provider's files are not mounted or published")
     elif state.web_server_fault:
         yield Check(_LOGINS, Result.UNTESTABLE, "WaitingForWebServer", state.web_server_fault)
+
+
+def _mapping_failure(state: BackendState) -> Iterator[Check]:
+    was_looked_up = state.objects is not None and Result.PENDING not in state.objects.references.values()
+    health = state.served.status.health
+
+    if missing := missing_objects(state):
+        yield Check(_MAPPING, Result.FAILED, OBJECT_MISSING, f"spec.mappings: {join_limited(missing, 3)}")
+    elif not was_looked_up and health and health.reason == OBJECT_MISSING:  # a failed lookup is no recovery
+        yield Check(_MAPPING, Result.FAILED, OBJECT_MISSING, health.message or "")
 
 
 def _is_enabled(state: BackendState) -> bool | None:

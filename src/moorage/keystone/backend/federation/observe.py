@@ -1,7 +1,7 @@
 """Read a backend's federation objects from Keystone.
 
 In the steady state this takes one request each for the provider, protocols, mapping and groups, plus the role
-assignment queries that `roles.lookup` chooses.
+assignment queries that `roles.lookup` chooses and the lookups of the objects that logins need.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from datetime import datetime
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.adoption.policy import may_adopt
+from moorage.keystone.backend.holds.mapping_gate import references_to_test, with_working_rules
 from moorage.keystone.backend.holds.schema_gate import held_switch
 from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
 from moorage.keystone.backend.state import BackendState
@@ -22,6 +23,7 @@ from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation import IdentityProvider, MappingRules, Protocol
 
 from .desired import DesiredObjects, adoption_of, applied_of, recorded_provider
+from .observe_references import look_up
 from .ownership import foreign_users, owned_providers
 from .state import FederationObjects
 
@@ -44,7 +46,10 @@ async def with_objects(state: BackendState, identity: Identity, names: NameCache
     if replaced := await _replaced_mapping(state, desired, found, identity):
         found = replace(found, versions={**found.versions, replaced.id: replaced.version})
 
-    state = replace(state, objects=found)
+    if not state.terminating:
+        found = replace(found, references=await look_up(state, identity, references_to_test(state)))
+
+    state = with_working_rules(replace(state, objects=found))
     if not state.terminating and (held := await held_switch(state, identity)):
         found = replace(found, schema_obstacle=held)
         state = replace(state, objects=found)

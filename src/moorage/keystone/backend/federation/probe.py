@@ -64,7 +64,7 @@ async def _page(http: Sessions, endpoint: Endpoint) -> Check:
         return _unexpected(endpoint, reply, "a key set")
     if endpoint.role is Role.ISSUER and body.get("issuer") != endpoint.issuer:
         return _unexpected(endpoint, reply, f"the issuer {endpoint.issuer}")
-    if reply.status in _ABSENT:
+    if reply.status in (429, *_ABSENT):
         return _unexpected(endpoint, reply, "the provider's page")
     return _responds(endpoint)
 
@@ -95,7 +95,7 @@ async def _token(http: Sessions, endpoint: Endpoint, client: Client, controls: C
     if key not in controls:
         control = await _post(http, endpoint, replace(client, secret=_INVALID), form)
         if control.status in (429, *_ABSENT):
-            return _check(endpoint, Result.UNTESTABLE, RESPONSE_UNCLEAR, "did not complete the test of the client")
+            return _unclear(endpoint, control, "did not complete the test of the client")
         controls[key] = _error(control) in _REJECTIONS
 
     if not controls[key]:
@@ -129,11 +129,14 @@ def _unexpected(endpoint: Endpoint, reply: Reply, expected: str) -> Check:
     """Apache follows a redirect. The operator does not, so it cannot tell."""
     _log.warning("unexpected response", url=endpoint.url, status=reply.status, expected=expected)
 
-    if reply.status in _FILTERED or 300 <= reply.status < 400:
-        return _check(
-            endpoint, Result.UNTESTABLE, RESPONSE_UNCLEAR, "gives an unclear response; see the operator's log"
-        )
-    return _unreachable(endpoint)
+    is_provoked = reply.status == 500 and endpoint.client is not None  # only the probe sends an invalid code or token
+    if is_provoked or reply.status in _FILTERED or 300 <= reply.status < 400:
+        return _unclear(endpoint, reply, "gives an unclear response; see the operator's log")
+    return replace(_unreachable(endpoint), retry_after=reply.retry_after)
+
+
+def _unclear(endpoint: Endpoint, reply: Reply, what: str) -> Check:
+    return replace(_check(endpoint, Result.UNTESTABLE, RESPONSE_UNCLEAR, what), retry_after=reply.retry_after)
 
 
 def _responds(endpoint: Endpoint) -> Check:

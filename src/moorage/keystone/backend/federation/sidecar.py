@@ -10,6 +10,7 @@ from itertools import product
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 from urllib.parse import quote, urlsplit
 
+from moorage.keystone.backend.holds.causes import MAPPING_REJECTED, TEST_INCONCLUSIVE, stored_hold
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 from moorage.keystone.types.federation import Oidc, Saml
 from moorage.render import apache
@@ -231,7 +232,16 @@ def claims(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
     found = {block.remote_id_attribute}
     found |= {remote.type for rule in backend.spec.mappings or () for remote in rule.remote}
     found |= {f"HTTP_MELLON_{name}" for name in _forwarded(block)}
-    return tuple(sorted(found))
+    return tuple(sorted(found | _claims_of_kept_rules(backend)))
+
+
+def _claims_of_kept_rules(backend: KeystoneIdentityBackend) -> set[str]:
+    """A rule that stays in effect during a hold may read a claim that no declared rule does."""
+    held = stored_hold(backend, MAPPING_REJECTED) or stored_hold(backend, TEST_INCONCLUSIVE)
+    accepted = backend.status.accepted
+    if held is None or accepted is None:
+        return set()
+    return {remote["type"] for rule in accepted.settings.get("mappings", ()) for remote in rule["remote"]}
 
 
 def _forwarded(block: Oidc | Saml) -> tuple[str, ...]:

@@ -7,7 +7,9 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from moorage.core.edits import HeldChange
+from moorage.core.health import Result
 from moorage.core.meta import JsonObject
+from moorage.keystone.mapping.references import Reference
 from moorage.openstack.identity.federation import MappingRules
 
 if TYPE_CHECKING:
@@ -34,6 +36,7 @@ class FederationObjects:
         released: the providers that this reconcile left in Keystone without a marker.
         versions: the schema versions of `mappings` and of the mapping that they replace, by ID.
         schema_obstacle: why the mapping keeps its schema version instead of switching to 3.0.
+        references: the lookups of the objects that the rules name.
     """
 
     providers: Mapping[str, IdentityProvider] = field(default_factory=dict)
@@ -45,6 +48,11 @@ class FederationObjects:
     released: tuple[str, ...] = ()
     versions: Mapping[str, str] = field(default_factory=dict)
     schema_obstacle: HeldChange | SchemaRefusal | None = None
+    references: Mapping[Reference, Result] = field(default_factory=dict)
+
+    @property
+    def awaits_references(self) -> bool:
+        return any(result in (Result.FAILED, Result.PENDING) for result in self.references.values())
 
     def with_provider(self, provider: IdentityProvider) -> FederationObjects:
         protocols = {provider.id: (), **self.protocols}

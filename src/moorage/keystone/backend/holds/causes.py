@@ -17,7 +17,9 @@ EDITS: Final = (UNSAFE_EDIT, UNREADABLE_OPTION)
 INPUT_PENDING: Final = "InputPending"
 UNUSABLE_SETTINGS: Final = "UnusableSettings"
 PROVIDER_REJECTS: Final = "ProviderRejects"
-FAULTS: Final = (INPUT_PENDING, UNUSABLE_SETTINGS, PROVIDER_REJECTS)
+TEST_INCONCLUSIVE: Final = "TestInconclusive"
+"""The test is repeated. It may never end, so the change is shown and can be forced."""
+FAULTS: Final = (INPUT_PENDING, UNUSABLE_SETTINGS, PROVIDER_REJECTS, TEST_INCONCLUSIVE)
 """The declared settings yield no files that can be served."""
 PROVIDER_GATE: Final = "ProviderGate"
 """The reason of the fault that stands for `RenderInputs.held`."""
@@ -36,6 +38,9 @@ REMOVES_ASSIGNMENTS: Final = "RemovesAssignments"
 """Only the mapping's schema version is held back."""
 SUSPECTED_TYPO: Final = "SuspectedTypo"
 """Only the removal of a role assignment is held back."""
+MAPPING_REJECTED: Final = "MappingRejected"
+"""Only the mapping rules that name a missing object are held back."""
+TYPOS: Final = (SUSPECTED_TYPO, MAPPING_REJECTED)
 
 PENDING: Final = (INPUT_PENDING, DIRECTORY_PENDING)
 """These end without user action, so `status.heldChange` leaves them out."""

@@ -23,9 +23,10 @@ from moorage.keystone.types.backend import (
     Spec,
 )
 
-from .causes import PROVIDER_REJECTS, UNREADABLE_OPTION
+from .causes import PROVIDER_REJECTS, TEST_INCONCLUSIVE, UNREADABLE_OPTION
 
 _NEVER_HELD: Final = ("keystone_ref", "domain", "type", "on_delete")
+_AFTER_PROBE: Final = (PROVIDER_REJECTS, TEST_INCONCLUSIVE)
 
 
 class Gated(NamedTuple):
@@ -105,11 +106,15 @@ def are_forced(backend: KeystoneIdentityBackend, edits: Sequence[Edit]) -> bool:
 
     # The same goes for a provider, which is only probed with this generation once its edits are forced.
     held = status.held_change
-    if held and held.cause == PROVIDER_REJECTS and status.observed_generation == backend.metadata.generation:
+    if held and held.cause in _AFTER_PROBE and status.observed_generation == backend.metadata.generation:
         revisions.append(held.each[0].revision or "")
 
-    true_was_used = status.accepted is not None and status.accepted.forced
-    return is_forced(backend.metadata.annotations, *revisions, accepts_true=not true_was_used)
+    return is_forced(backend.metadata.annotations, *revisions, accepts_true=accepts_true(backend))
+
+
+def accepts_true(backend: KeystoneIdentityBackend) -> bool:
+    """The value `true` forces new IDs only if it is not left over from the settings in effect."""
+    return backend.status.accepted is None or not backend.status.accepted.forced
 
 
 def record(backend: KeystoneIdentityBackend) -> Accepted:

@@ -18,7 +18,7 @@ from moorage.core.meta import Key, text_at
 from moorage.keystone.backend.federation import observe_provider as provider
 from moorage.keystone.backend.federation.endpoints import Endpoint, Role
 from moorage.keystone.backend.federation.observe_provider import Endpoints
-from moorage.keystone.backend.federation.probe import CLIENT_NOT_TESTABLE
+from moorage.keystone.backend.federation.probe import CLIENT_NOT_TESTABLE, RESPONSE_UNCLEAR
 from moorage.keystone.backend.federation.sidecar import federated
 from moorage.keystone.backend.observe_files import mount_of
 from moorage.keystone.backend.render import Projected, project, secret_names
@@ -28,7 +28,7 @@ from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
 from moorage.schema.status import stored_rejection
 
-from .causes import INPUT_PENDING, PROVIDER_REJECTS
+from .causes import INPUT_PENDING, PROVIDER_REJECTS, TEST_INCONCLUSIVE
 from .previous import previous_of
 
 _CHECKING: Final = HeldChange(INPUT_PENDING, "", "the change is being checked against the provider")
@@ -65,8 +65,10 @@ async def gated(
 def _rejection(backend: KeystoneIdentityBackend, inputs: RenderInputs, revision: str) -> HeldChange | None:
     """If the declared settings are unusable, the previous Secrets are tested, which an earlier revision named."""
     rejection = stored_rejection(backend.status, revision)
-    if rejection or isinstance(project(backend, inputs), Projected):
+    if rejection and rejection.cause == PROVIDER_REJECTS:
         return rejection
+    if isinstance(project(backend, inputs), Projected):
+        return None
 
     earlier = backend.status.rejections or ()
     return next((item.to_change() for item in earlier if item.cause == PROVIDER_REJECTS), None)
@@ -126,17 +128,24 @@ async def _evaluate(
     declared = [item.declared for item in changes]
     after = await provider.probe_declared(ctx, backend, declared, revision, served_fails=served_fails)
 
-    decisions = {change: _decide(change, before, after[change.declared.role], rejection) for change in changes}
+    decisions = {item: _decide(backend, item, before, after[item.declared.role], rejection) for item in changes}
     held = [change for change, decision in decisions.items() if decision is Decision.HOLD]
     if not held:
-        return _CHECKING if Decision.WAIT in decisions.values() else None
+        waiting = [change for change, decision in decisions.items() if decision is Decision.WAIT]
+        return _waiting(waiting, after[waiting[0].declared.role], revision) if waiting else None
 
     cause = after[held[0].declared.role]
     is_new_evidence = cause.fails and not served_fails
     return rejection if rejection and not is_new_evidence else _held(held, cause, revision)
 
 
-def _decide(change: _Change, before: provider.Results, after: Check, rejection: HeldChange | None) -> Decision:
+def _decide(
+    backend: KeystoneIdentityBackend,
+    change: _Change,
+    before: provider.Results,
+    after: Check,
+    rejection: HeldChange | None,
+) -> Decision:
     is_client_refused = Role.TOKEN in before and before[Role.TOKEN].result is Result.FAILED
     has_new_client = change.declared.client != change.served.client
 
@@ -147,16 +156,38 @@ def _decide(change: _Change, before: provider.Results, after: Check, rejection: 
         declared=Result.PASSED if has_responded else after.result,
         was_rejected=rejection is not None and not set(rejection.fields).isdisjoint(_fields(change)),
         is_rotation=is_client_refused and has_new_client and after.result is Result.FAILED,
+        has_passed=after.reason == RESPONSE_UNCLEAR and _has_passed(backend, before[change.served.role]),
     )
 
 
+def _has_passed(backend: KeystoneIdentityBackend, served: Check) -> bool:
+    health = backend.status.health
+    reached = health.reached if health else None
+    return served.passed or (reached or {}).get(served.name) == served.target
+
+
+def _waiting(untested: list[_Change], cause: Check, revision: str) -> HeldChange:
+    if cause.reason != RESPONSE_UNCLEAR:
+        return _CHECKING
+
+    message = (
+        f"Keystone keeps the previous configuration until the new one can be tested: {cause.message}."
+        f" Wait, or force this change with the annotation {FORCE_ROLLOUT}={revision}"
+    )
+    return HeldChange(TEST_INCONCLUSIVE, revision, message, _all_fields(untested))
+
+
 def _held(broken: list[_Change], cause: Check, revision: str) -> HeldChange:
-    fields = tuple(dict.fromkeys(path for change in broken for path in _fields(change)))
+    fields = _all_fields(broken)
     message = (
         f"Keystone keeps the previous configuration because the new one does not work: {cause.message}."
         f" Check {', '.join(fields)}, or force this change with the annotation {FORCE_ROLLOUT}={revision}"
     )
     return HeldChange(PROVIDER_REJECTS, revision, message, fields, rejects=revision)
+
+
+def _all_fields(changes: list[_Change]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(path for change in changes for path in _fields(change)))
 
 
 def _fields(change: _Change) -> list[str]:

@@ -11,6 +11,7 @@ from typing import Final
 
 from moorage.core.edits import FORCE_ROLLOUT, ID_REVISION_PREFIX
 from moorage.core.health import Check, Result
+from moorage.keystone.backend.external.record import is_current
 from moorage.keystone.backend.holds.identity_gate import accepted_backend, pending_edits
 from moorage.keystone.backend.state import BackendState
 
@@ -34,14 +35,17 @@ def _awaits_confirmation(state: BackendState) -> bool:
     forced = backend.metadata.annotations.get(FORCE_ROLLOUT)
     if not forced:
         return False
-    if forced.startswith(ID_REVISION_PREFIX):
-        return True
-
-    # Other values can force such an edit too, but show that only while it is being rolled out.
-    previous = accepted_backend(backend)
-    if previous is not None and pending_edits(previous, backend):
-        return True
 
     health = backend.status.health
     checks = health.checks if health else None
-    return any(check.name == _CHECK for check in checks or ())
+    if any(check.name == _CHECK for check in checks or ()):
+        return True
+
+    is_in_effect = state.mount.current or (state.external is not None and is_current(state, state.external))
+    if not is_in_effect:
+        return False
+
+    previous = accepted_backend(backend)
+    if previous is None:  # the backend takes over a domain
+        return forced.startswith(ID_REVISION_PREFIX)
+    return any(edit.path == "spec.ldap.users.idAttribute" for edit in pending_edits(previous, backend))
