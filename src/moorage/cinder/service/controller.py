@@ -18,7 +18,7 @@ from moorage.openstack.external.protection import protect_database
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pruning import PruningGuard
+from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, declared_change, owned
 
 from .apply import apply

@@ -13,7 +13,7 @@ from moorage.openstack.external.protection import protect_database
 from moorage.openstack.kinds import PVC, SECRET
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pruning import PruningGuard
+from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import ControllerSpec
 
 from .apply import apply

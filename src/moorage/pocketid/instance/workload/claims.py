@@ -8,7 +8,8 @@ from moorage.core.meta import JsonObject, controlled_by, controller_of, key_of, 
 from moorage.kube.resources import PVCS, SECRETS
 from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pruning import PruningGuard, no_pruning
+from moorage.runtime.pruning import no_pruning
+from moorage.runtime.pruning_guard import PruningGuard
 
 from .children import NAME_LABEL, selector
 
