@@ -66,6 +66,12 @@ class MariaDb(Database):
         argv = [program(CLIENT, PACKAGE), "--no-defaults", f"--socket={self.socket}", "--user=root", "--batch"]
         return run_client([*argv, "--skip-column-names", "mysql"], text)
 
+    def is_blocked(self) -> bool:
+        """Whether max_password_errors keeps the account from logging in with its right password."""
+        argv = [program(CLIENT, PACKAGE), "--no-defaults", f"--socket={self.socket}", f"--user={USER}"]
+        done = subprocess.run(argv, input=b"", env={"MYSQL_PWD": self.password}, capture_output=True, check=False)
+        return done.stderr.startswith(b"ERROR 4150")
+
     def set_password(self, password: str) -> None:
         self.sql(f"ALTER USER '{USER}'@'%' IDENTIFIED BY '{password}'")
         self.password = password

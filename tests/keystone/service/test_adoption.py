@@ -9,6 +9,7 @@ from tests.e2e.cloud import Cloud, condition
 from tests.keystone.service import given
 from tests.keystone.service.harness import api_server, keystone_harness
 
+from moorage.core.edits import held_change_of
 from moorage.core.meta import Key, owner_reference, ref_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone.service import admission, manifests
@@ -41,11 +42,11 @@ async def edit(env, **spec):
     await env.drive()
 
 
-async def report_changes(env, *changes):
+async def report_changes(env, *changes, **report):
     """Let a pod of the running check end as the script does when it needs consent."""
     job = await env.client.get(JOB, Key(env.namespace, CHECK))
     template = job["spec"]["template"]
-    ended = {"exitCode": NEEDS_CONSENT, "message": json.dumps({"consent": "accept-1", "changes": changes})}
+    ended = {"exitCode": NEEDS_CONSENT, "message": json.dumps({"consent": "accept-1", "changes": changes, **report})}
     container = {"name": "check", "image": "x", "imageID": "", "ready": False, "restartCount": 0}
     await env.put(
         POD,
@@ -110,6 +111,21 @@ async def test_another_server_is_checked_before_pods_can_reach_it(env):
     await env.drive()
     assert "second.test" in await connection(env)
     assert (await env.conditions())["Ready"] == ("True", "AllReady")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("forceable", "revision"), [(True, "accept-1"), (False, "")])
+async def test_held_move_keeps_its_revision_while_the_check_is_retried(env, forceable, revision):
+    await env.drive()
+    env.running = (CHECK,)
+    await edit(env, database={"host": "second.test"})
+    await report_changes(env, "a change", forceable=forceable)
+
+    await env.client.delete(JOB, Key(env.namespace, CHECK), propagation="Background")
+    await Cloud(env.client, env.namespace).gone(POD, "check", limit=30)
+    await env.drive()
+
+    assert held_change_of(await env.keystone()).revision == revision
 
 
 async def test_deleting_the_connection_secret_does_not_skip_the_check(env):

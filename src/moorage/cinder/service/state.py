@@ -17,6 +17,7 @@ from moorage.core.health import Check
 from moorage.core.meta import JsonObject, ResourceType, controlled_by
 from moorage.core.outcome import Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
+from moorage.openstack.adoption.job import Findings
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
@@ -122,7 +123,7 @@ class CinderState:
     last_purge: JsonObject | None = field(default=None, repr=False)
     pod_failures: Mapping[str, str] = field(default_factory=dict)
     trial_results: Mapping[str, Results] = field(default_factory=dict)
-    database_findings: str = ""
+    database_findings: Findings | None = None
     health: ApiHealth | None = None
     probed: tuple[Check, ...] = ()
     audit: CinderFindings = field(default_factory=CinderFindings)

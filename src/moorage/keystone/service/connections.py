@@ -52,7 +52,7 @@ def _with_cache(keystone: Keystone, connection: Connection) -> Keystone:
 
 
 def database_tested(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
-    """Another server must also pass the check of its contents, which cannot be forced."""
+    """Another server must also pass the check of its contents, which a forced trial does not skip."""
     progress = _progress(state, state.inputs.database_trial)
     if progress.accepts and state.is_moving and (step := adoption.move_step(state)):
         return step

@@ -11,7 +11,7 @@ from moorage.core.secret_data import SecretFault
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.kinds import DEPLOYMENT
 
-from . import connections, invariants
+from . import adoption, connections, invariants
 from .decide import endpoint_fault
 from .state import KeystoneState
 from .upgrade import progress as upgrade
@@ -42,7 +42,7 @@ def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[Held
 
     database = find(reported, "DatabaseReady")
     if database is not None and database.reason == EXISTING_DATABASE:
-        yield HeldChange(EXISTING_DATABASE, "", database.message, ("spec.database",))
+        yield adoption.objection(state, database.message)
 
     if fault := upgrade.fault(state):
         reason, message = fault

@@ -11,6 +11,7 @@ from moorage.core.health import Check
 from moorage.core.meta import JsonObject, Key, ResourceType, controlled_by
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.types.service import AdminLogin, Keystone
+from moorage.openstack.adoption.job import Findings
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
@@ -61,7 +62,7 @@ class KeystoneState:
     namespace_terminating: bool = False
     pod_failures: Mapping[str, str] = field(default_factory=dict)
     trial_results: Mapping[str, Results] = field(default_factory=dict)
-    database_findings: str = ""
+    database_findings: Findings | None = None
     pods: tuple[JsonObject, ...] = field(default=(), repr=False)
     features: Mapping[FeatureStep, Feature] = field(default_factory=dict, repr=False)
     unavailable: Mapping[ResourceType, str] = field(default_factory=dict)

@@ -21,7 +21,7 @@ from moorage.openstack.profile import ServiceInstance
 from moorage.runtime.children import ChildAction, Create, Ensure, Remove
 from moorage.runtime.drift import APPLIED
 
-from .job import SUFFIX
+from .job import SUFFIX, Findings
 
 REASON: Final = "ExistingDatabase"
 _JOB_REASONS: Final = jobs.JobReasons("DBSyncInProgress", "DBSyncFailed", 30)
@@ -44,7 +44,7 @@ class DatabaseCheck:
     connection: str = field(repr=False)
     live: Mapping[tuple[str, str], JsonObject] = field(repr=False)
     deployed: bool
-    findings: str = ""
+    findings: Findings | None = None
     pod_failure: str | None = None
     stored: Condition | None = None
 
@@ -84,7 +84,7 @@ class DatabaseCheck:
         """The Job is retried, in case the database or the keys change. Its last report stands meanwhile."""
         if self.findings and is_current:
             name = database_name(self.instance.database)
-            message = f"{name} already holds data, and nothing has been written to it: {self.findings}"
+            message = f"{name} already holds data, and nothing has been written to it: {self.findings.message}"
             return Waiting(REASON, message, after=step.after)
         if self.stored is not None and self.stored.reason == REASON and not self.pod_failure:
             return Waiting(REASON, self.stored.message, after=step.after)

@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterable, Sequence
 from functools import cache
 from importlib.resources import files
-from typing import Final
+from typing import Final, NamedTuple
 
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject, controlled_by, status_of
@@ -23,6 +23,13 @@ CONSENT: Final = "moorage.internal/adopt-database"
 """Annotation that accepts one list of changes to one database."""
 NEEDS_CONSENT: Final = 3
 """The script's exit code when it has written a report."""
+
+
+class Findings(NamedTuple):
+    """The changes that a report lists and how to consent to them. `revision` is empty if they cannot be forced."""
+
+    message: str
+    revision: str
 
 
 @cache
@@ -52,24 +59,26 @@ def check_job(
     return jobs.job(instance, SUFFIX, [instance.image.reference, settings], template)
 
 
-def findings(job: JsonObject | None, pods: Iterable[JsonObject]) -> str:
-    """Return the changes that the Job's newest report lists and how to consent to them, or ""."""
+def findings(job: JsonObject | None, pods: Iterable[JsonObject]) -> Findings | None:
+    """Return the Job's newest report, if any."""
     own = [pod for pod in pods if job is not None and controlled_by(pod, job["metadata"]["uid"])]
     for pod in sorted(own, key=lambda pod: str(pod["metadata"]["creationTimestamp"]), reverse=True):
         for container in status_of(pod).get("containerStatuses") or ():
             ended = (container.get("state") or {}).get("terminated") or {}
             if ended.get("exitCode") == NEEDS_CONSENT:
                 return _describe(ended.get("message") or "")
-    return ""
+    return None
 
 
-def _describe(message: str) -> str:
+def _describe(message: str) -> Findings | None:
     try:
         report = json.loads(message)
         changes, consent = "; ".join(report["changes"]), report["consent"]
     except (ValueError, LookupError, TypeError):  # the output of an injected container
-        return ""
-    return printable(
+        return None
+
+    text = printable(
         f"{changes}. Correct what is named in parentheses, or back up the database and consent to exactly these changes"
         f' with the annotation {CONSENT}: "{consent}"'
     )
+    return Findings(text, printable(str(consent)) if report.get("forceable") else "")

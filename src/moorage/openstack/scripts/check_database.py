@@ -30,6 +30,10 @@ NULL_KEY = base64.urlsafe_b64encode(bytes(32))
 Settings = dict[str, Any]
 
 
+class Forceable(str):
+    """A change that `force-rollout` accepts too. It loses no data, and must not delay the move to a standby server."""
+
+
 def rows(connection: Any, query: str, **parameters: str) -> list[Any]:
     return list(connection.execute(sqlalchemy.text(query), parameters))
 
@@ -113,7 +117,7 @@ def administrator_changes(connection: Any, identity: Settings) -> Iterator[str]:
         return
     user = found[0]
     if not password_matches(os.environ.get("ADMIN_PASSWORD"), user.password_hash):
-        yield f'the password of "{name}" would be replaced (spec.bootstrap.adminPasswordSecretRef)'
+        yield Forceable(f'the password of "{name}" would be replaced (spec.bootstrap.adminPasswordSecretRef)')
     if not user.enabled:
         yield f'the disabled user "{name}" would be enabled (spec.bootstrap.adminUser)'
     query = (
@@ -153,7 +157,12 @@ def main(settings: Settings) -> int:
     consent = "accept-" + hashlib.sha256(json.dumps([settings["database"], found]).encode()).hexdigest()[:12]
     if not found or settings["consent"] == consent:
         return 0
-    report = json.dumps({"consent": consent, "changes": found}, ensure_ascii=False)
+
+    is_forceable = all(isinstance(change, Forceable) for change in found)
+    if is_forceable and consent in settings.get("forced", ""):
+        return 0
+
+    report = json.dumps({"consent": consent, "forceable": is_forceable, "changes": found}, ensure_ascii=False)
     print(report)
     Path(settings["report"]).write_text(report, encoding="utf-8")
     return NEEDS_CONSENT
