@@ -2,27 +2,48 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
 from typing import Final
 
-from moorage.http.errors import ConnectError, HttpError, UnknownHost
-from moorage.runtime.context import ReconcileContext
+from prometheus_client import Histogram
 
+from moorage.core.health import Check, Result
+from moorage.http.errors import ConnectError, HttpError, UnknownHost
+from moorage.openstack.workloads import HEALTHY_FOR
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.probes import Probe
+
+HEALTH_CHECK: Final = "HealthCheck"
 TIMEOUT: Final = 10.0
 """Timeout of each health check request, in seconds."""
 
 
-async def check_api(ctx: ReconcileContext, url: str) -> tuple[bool, str, str]:
-    """Return whether the API is healthy, a reason and a message. The message stays the same while the state does."""
+def health_probe(run: Callable[[], Awaitable[Check]], inputs: object, duration: Histogram) -> Probe:
+    """A failure is not reused, so that the next reconcile sees an API that has started."""
+
+    async def timed() -> Check:
+        with duration.labels(HEALTH_CHECK).time():
+            return await run()
+
+    return Probe(HEALTH_CHECK, timed, inputs, lifetime=lambda check, _failures: HEALTHY_FOR if check.passed else 0)
+
+
+async def check_api(ctx: ReconcileContext, url: str) -> Check:
+    """The message stays the same while the state does."""
     try:
         status = (await ctx.workloads.get(url, TIMEOUT)).status
     except TimeoutError:
-        return False, "HealthCheckTimeout", f"GET {url} was not answered within {TIMEOUT:.0f} s"
+        return unhealthy("HealthCheckTimeout", f"GET {url} was not answered within {TIMEOUT:.0f} s")
     except UnknownHost:
-        return False, "EndpointNotReady", f"GET {url}: the name does not resolve yet"
+        return unhealthy("EndpointNotReady", f"GET {url}: the name does not resolve yet")
     except ConnectError as error:
-        return False, "ConnectionFailed", f"GET {url}: {error.reason if ctx.cluster else 'no connection'}"
+        return unhealthy("ConnectionFailed", f"GET {url}: {error.reason if ctx.cluster else 'no connection'}")
     except (HttpError, OSError) as error:
-        return False, "HealthCheckFailed", f"GET {url}: {error}"
+        return unhealthy("HealthCheckFailed", f"GET {url}: {error}")
     if status in (200, 300):
-        return True, "APIHealthy", ""
-    return False, "APIUnhealthy", f"GET {url} answered {status}"
+        return Check(HEALTH_CHECK, Result.PASSED, "APIHealthy")
+    return unhealthy("APIUnhealthy", f"GET {url} answered {status}")
+
+
+def unhealthy(reason: str, message: str) -> Check:
+    return Check(HEALTH_CHECK, Result.FAILED, reason, message)

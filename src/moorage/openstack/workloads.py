@@ -8,7 +8,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from moorage.core.conditions import Condition
+from moorage.core.health import Check, Result
 from moorage.core.meta import JsonObject
+from moorage.core.outcome import Waiting
 from moorage.runtime.failures.pod_failures import with_rollout_causes
 
 from .kinds import DEPLOYMENT, NETWORK_POLICY, PDB, SERVICE
@@ -17,6 +20,8 @@ from .profile import ServiceInstance
 from .types import Cache, Database, Gateway, NetworkPolicy, PodDisruptionBudget
 
 OPERATOR_NAMESPACE: Final = "moorage-system"
+HEALTHY_FOR: Final = 30.0
+"""Seconds for which a successful health check is reused."""
 OPERATOR_PEER: Final = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": OPERATOR_NAMESPACE}}}
 
 _STRATEGY: Final = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}}
@@ -117,6 +122,15 @@ def allowed_ports(policy: JsonObject) -> frozenset[int]:
         case [_, {"ports": ports} as rule, *_] if not rule.get("to"):
             return frozenset(item["port"] for item in ports if isinstance(item.get("port"), int))
     return frozenset()
+
+
+def api_problem(health: Check | None, stored: Condition | None) -> Waiting | None:
+    """Return why the API is not ready. Its `stored` condition stands until the health check has a result."""
+    if health is not None and health.result is not Result.PENDING:
+        return None if health.passed else Waiting(health.reason, health.message, after=10)
+    if stored is None:
+        return Waiting("EndpointNotReady", "the API has not responded yet", after=10)
+    return None if stored.is_true else Waiting(stored.reason, stored.message, after=10)
 
 
 def rollout_progress(live: JsonObject | None, replicas: int, pod_failure: str | None) -> str:

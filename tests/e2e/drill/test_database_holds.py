@@ -37,7 +37,7 @@ def status(site):
 
 
 def until(check, what):
-    return poll(check, what=what, limit=120, interval=1)
+    poll(check, what=what, limit=120, interval=1)
 
 
 def until_held(site, *fields):
@@ -57,7 +57,8 @@ def retest(site):
         jobs = site.call(lambda api: api.client.list(JOBS, api.namespace)).items
         return {job["metadata"]["uid"] for job in jobs if job_state(job) == "failed"}
 
-    before = until(failed_jobs, "the test has failed")
+    until(failed_jobs, "the test has failed")
+    before = failed_jobs()
     moorage(site, "reconcile")
     until(lambda: failed_jobs() - before, "the test has failed again")
 

@@ -17,6 +17,7 @@ import yaml
 from tests.keystone.service import federated
 
 from moorage.core import conditions
+from moorage.core.health import Check, Result
 from moorage.core.meta import JsonObject, owner_reference
 from moorage.core.outcome import Outcome
 from moorage.keystone.backend.render import secret_names
@@ -35,7 +36,6 @@ from moorage.keystone.service.plan import (
     GeneratePair,
     GeneratePassphrase,
     Plan,
-    Probe,
     Prune,
     StageKeys,
     Step,
@@ -43,7 +43,7 @@ from moorage.keystone.service.plan import (
     Warn,
 )
 from moorage.keystone.service.render import PASSPHRASE, Inputs, desired_state
-from moorage.keystone.service.state import Health, KeystoneState
+from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND, Keystone
 from moorage.runtime.children import Create, Ensure, Project, Remove
@@ -211,14 +211,14 @@ def snapshot(given: dict[str, Any]) -> KeystoneState:
     found = inputs(given)
     now = time(given.get("now", NOW))
     stored = conditions.from_wire(given.get("stored"))
-    state = KeystoneState(inputs=found, desired=desired_state(found), now=now, stored=stored)
+    state = KeystoneState(inputs=found, desired=desired_state(found), now=now, stored=stored, health=_HEALTHY)
     if given.get("world") == "settled":
         past = inputs({**given, **given.get("before", {})})
         before = KeystoneState(
             inputs=past,
             desired=desired_state(past),
             now=time(CREATED),
-            health=Health(True, "APIHealthy", "", time(CREATED)),
+            health=_HEALTHY,
         )
         before, _ = settle(before)
         state = replace(state, live=before.live, done=_IDLE_STEPS)
@@ -232,12 +232,10 @@ def snapshot(given: dict[str, Any]) -> KeystoneState:
             live.pop(key, None)
         else:
             live[key] = merge_patch(live.get(key, {"metadata": {"name": change["name"]}}), change["merge"])
-    health = given.get("health")
-    if health is not None:
-        state = replace(state, health=Health(health["ok"], health["reason"], health.get("message", ""), now))
     return replace(state, live=live)
 
 
+_HEALTHY = Check("HealthCheck", Result.PASSED, "APIHealthy")
 _IDLE_STEPS: frozenset[Step] = frozenset(
     {"DBConnectionSecret", "SPMetadata", "Config", "NetworkPolicy", "Deployment", "Prune", "TrustFlush"}
 )
@@ -269,16 +267,10 @@ def settle(state: KeystoneState, *, rounds: int = 60) -> tuple[KeystoneState, Ou
 def simulate(state: KeystoneState, plan: Plan) -> KeystoneState:
     """Apply a plan as if every action succeeded."""
     written: dict[tuple[str, str], JsonObject | None] = {}
-    health = state.health
     notes = [Event("Normal", item.reason, item.message, True) for item in plan.actions if isinstance(item, Warn)]
     for action in plan.actions:
-        if isinstance(action, Probe):
-            health = Health(True, "APIHealthy", "", state.now)
-        else:
-            _simulate_action(state, action, written)
-    return replace(
-        _with_refreshed_inputs(state.after(plan.step, written)), health=health, events=(*state.events, *notes)
-    )
+        _simulate_action(state, action, written)
+    return replace(_with_refreshed_inputs(state.after(plan.step, written)), events=(*state.events, *notes))
 
 
 def _with_refreshed_inputs(state: KeystoneState) -> KeystoneState:
@@ -326,7 +318,7 @@ def _simulate_action(state: KeystoneState, action: Action, written: dict[tuple[s
         case SwitchPair(present, staged):
             written["Secret", present["metadata"]["name"]] = {**present, "data": staged["data"]}
             written["Secret", staged["metadata"]["name"]] = None
-        case Project() | Prune() | Probe() | Warn():
+        case Project() | Prune() | Warn():
             return
 
 
@@ -389,5 +381,3 @@ def _described(action: Action) -> str:
             return f"SwitchPair {present['metadata']['name']}"
         case Warn(reason, message):
             return f"Warn {reason}: {message}"
-        case Probe(url, database):
-            return f"Probe {url} ({database})"

@@ -56,6 +56,9 @@ async def force(env, value):
 
 
 async def finish_trial(env, *, failed):
+    if not await names(env, JOB) & set(TRIALS):  # garbage collection removed the previous Job after the last reconcile
+        await env.drive()
+
     [name] = await names(env, JOB) & set(TRIALS)
     status = {"status": finished_job_status(failed=failed)}
     await env.client.patch(JOB, Key(env.namespace, name), status, subresource="status")
@@ -135,6 +138,19 @@ async def test_rejection_outlasts_an_edit_of_untested_settings(env):
     await edit(env, database={"tls": {"caBundleSecretRef": {"name": "same-ca"}}})
 
     assert held_change_of(await env.keystone()).revision == held.revision
+
+
+async def test_outage_is_failing_until_the_pods_use_the_standby_server(env):
+    reached = {"API": KIND.parse(await env.keystone()).internal_endpoint}
+    await env.client.patch(KIND.resource, env.key, {"status": {"health": {"reached": reached}}}, subresource="status")
+    await edit(env, database={"host": "standby.test"})
+    env.stub.drops = "/v3/"
+    env.running += ("keystone-db-sync",)
+
+    await finish_trial(env, failed=False)
+
+    health = (await env.keystone())["status"]["health"]
+    assert (health["verdict"], health["reason"]) == ("Failing", "DatabaseUnavailable")
 
 
 async def test_force_applies_to_one_change(env):

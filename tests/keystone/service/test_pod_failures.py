@@ -17,8 +17,8 @@ from moorage.core.outcome import Waiting
 from moorage.core.remote_errors import redact
 from moorage.http.sessions import Sessions
 from moorage.keystone.service import manifests
-from moorage.keystone.service.observe import HEALTH_CHECK_PATH, probe
-from moorage.keystone.service.plan import Probe
+from moorage.keystone.service.checks import check_health
+from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
 from moorage.openstack.database import CHECK_COMMAND, connection_url
 from moorage.openstack.jobs import JobReasons
 from moorage.runtime.failures.pod_failures import SERVING, failure_messages
@@ -147,11 +147,11 @@ async def test_health_probe_detects_an_unavailable_database() -> None:
     try:
         async with Sessions(resolver=LoopbackResolver(stub.port)) as http:
             ctx = types.SimpleNamespace(workloads=DirectHttp(http), now=lambda: given.time(given.NOW))
-            action = Probe("http://keystone.openstack.svc.cluster.local:5000/v3", "MySQL at db:3306")
-            assert (await probe(ctx, action)).ok  # type: ignore[arg-type]
+            target = ("http://keystone.openstack.svc.cluster.local:5000/v3", "MySQL at db:3306")
+            assert (await check_health(ctx, *target)).passed  # type: ignore[arg-type]
             stub.drops = HEALTH_CHECK_PATH
-            found = await probe(ctx, action)  # type: ignore[arg-type]
+            found = await check_health(ctx, *target)  # type: ignore[arg-type]
     finally:
         await stub.stop()
-    assert (found.ok, found.reason) == (False, "DatabaseUnavailable")
+    assert (found.passed, found.reason) == (False, "DatabaseUnavailable")
     assert found.message == "Keystone responds but cannot use its database (MySQL at db:3306)"

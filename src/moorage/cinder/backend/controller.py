@@ -10,7 +10,6 @@ from moorage.cinder import indices
 from moorage.cinder.types.backend import KIND
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.workload.baseline import annotation_of
-from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import SCHEDULER, backend_label
 from moorage.core.meta import JsonObject, key_of
 from moorage.core.pause import is_paused
@@ -71,7 +70,7 @@ def build_controller(host_mounts: Mapping[str, str] | None = None) -> Controller
         name="cinderbackend",
         kind=KIND,
         finalizer=FINALIZER,
-        observe=partial(observe, HealthCache(), host_mounts or {}),
+        observe=partial(observe, host_mounts or {}),
         decide=decide,
         apply=apply,
         report=report,

@@ -15,7 +15,7 @@ from moorage.cinder.workload.availability import is_overdue
 from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.cinder.workload.diagnosis import Diagnosis, PodReport
 from moorage.cinder.workload.failures import list_pods, observed_run, pod_failures
-from moorage.cinder.workload.health import HealthCache
+from moorage.cinder.workload.health import pod_report
 from moorage.cinder.workload.storage_check import Access, StorageChange
 from moorage.core import conditions
 from moorage.core.edits import is_forced
@@ -37,12 +37,9 @@ from .running_moves import has_running_move
 from .state import BackendState, MoveWait
 
 
-async def observe(
-    health: HealthCache, host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Key
-) -> BackendState | None:
+async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Key) -> BackendState | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
-        health.forget(key)
         metrics.forget_backend(key)
         return None
     backend = KIND.parse(obj)
@@ -61,13 +58,13 @@ async def observe(
         host_mounts=host_mounts if ctx.local or host_mounts else None,
     )
     if parent is not None:
-        state = await _with_parent(health, ctx, state, parse_cinder(parent))
+        state = await _with_parent(ctx, state, parse_cinder(parent))
         state = replace(state, findings=backend_findings(state, ctx.now()))
     _measure(state)
     return state
 
 
-async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> BackendState:
+async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> BackendState:
     backend = state.backend
     namespace = cinder.metadata.namespace
     name = cinder.metadata.name
@@ -92,6 +89,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
     deployment = state.active_deployment
     mounted = state.mounted_files
     host = names.host(name, state.name)
+    subject = (KIND.resource, backend.key)
     selector = labels(cinder, backend, names.VOLUME)
     state = replace(
         state,
@@ -101,7 +99,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         option_faults={} if mounted is None else option_faults(backend, mounted),
         overdue=is_overdue(deployment, ctx.now()),
         moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
-        pods=await health.report(ctx, backend.key, cinder, deployment, host, selector) if deployment else PodReport(),
+        pods=await pod_report(ctx, subject, cinder, deployment, host, selector) if deployment else PodReport(),
     )
     if change := _storage_change(ctx, state):
         state = replace(state, storage_change=change, check=await observed_run(ctx, cinder, state.check.job))

@@ -6,11 +6,12 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 from urllib.parse import urlsplit
 
-from moorage.cinder.types.service import KIND, Cinder
+from moorage.cinder import metrics
+from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rolling_out
 from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.core import cron
@@ -21,7 +22,7 @@ from moorage.core.meta import text_at
 from moorage.core.secret import SecretText
 from moorage.http.client import Call, Servers
 from moorage.http.errors import HttpError
-from moorage.openstack.health import TIMEOUT
+from moorage.openstack.health import TIMEOUT, check_api, health_probe
 from moorage.openstack.identity.errors import IdentityError, Unauthorized
 from moorage.openstack.identity.requests import Caller
 from moorage.openstack.identity.tokens import Login, Tokens
@@ -52,6 +53,15 @@ _PATH: Final = "/os-availability-zone"
 """Reads the database, needs no role, and does not grow with the number of volumes."""
 _ROUTE_DELAY: Final = timedelta(minutes=2)
 _NO_TOKEN: Final = "moorage-probe"  # noqa: S105
+
+
+async def api_health(ctx: ReconcileContext, state: CinderState) -> Check | None:
+    if not has_ready_pod(state.owned(DEPLOYMENT)):
+        return None
+
+    url = state.cinder.internal_endpoint.removesuffix("/v3") + PROFILE.health_path
+    probe = health_probe(partial(check_api, ctx, url), state.uid, metrics.DURATION)
+    return await ctx.probes.check(ctx, (KIND.resource, state.cinder.key), probe)
 
 
 async def probe_api(ctx: ReconcileContext, state: CinderState) -> tuple[Check, ...]:

@@ -8,18 +8,17 @@ from functools import partial
 from moorage.cinder import metrics
 from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.names import BACKUP
-from moorage.core.meta import JsonObject, Key, key_of
-from moorage.openstack.health import check_api
+from moorage.core.meta import JsonObject, key_of
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.runtime import children
 from moorage.runtime.children import HandOver, Prune, Remove, TakeOver
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import prune
 
-from .state import Action, ApiHealth, CheckHealth, CinderState, Plan
+from .state import Action, CinderState, Plan
 
 
-async def apply(health: dict[Key, ApiHealth], ctx: ReconcileContext, state: CinderState, plan: Plan) -> CinderState:
+async def apply(ctx: ReconcileContext, state: CinderState, plan: Plan) -> CinderState:
     """Apply a plan. A refused write is recorded in the state, while conflicts and transport errors are raised."""
     result = await children.apply_step(
         plan.step, plan.actions, state, partial(_perform, ctx), duration=metrics.DURATION, errors=metrics.ERRORS
@@ -29,14 +28,10 @@ async def apply(health: dict[Key, ApiHealth], ctx: ReconcileContext, state: Cind
         return replace(state, namespace_terminating=True)
     if result.refusal is not None:
         return replace(state, refusal=result.refusal)
-    if state.health is not None:
-        health[state.cinder.key] = state.health
     return replace(state, done=state.done | {plan.step})
 
 
 async def _perform(ctx: ReconcileContext, state: CinderState, action: Action) -> CinderState:
-    if isinstance(action, CheckHealth):
-        return replace(state, health=ApiHealth(*await check_api(ctx, action.url), ctx.now()))
     if isinstance(action, Prune):
         await prune(ctx, action.resource, action.base, action.current or None, owner=state.cinder.ref, keep=action.keep)
         return state

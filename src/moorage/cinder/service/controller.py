@@ -10,7 +10,6 @@ from moorage.cinder import indices
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, PROFILE, parse_cinder
-from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import MIGRATION, backend_label
 from moorage.core.meta import JsonObject, Key, controller_of, key_of, text_at, value_at
 from moorage.openstack.external.kinds import CREATED
@@ -26,7 +25,7 @@ from .credentials import secret_names
 from .decide import decide
 from .observe import PURGE_JOBS, observe
 from .report import report
-from .state import ApiHealth, CinderState, Plan
+from .state import CinderState, Plan
 
 _WITH_SECRET: Final = "cinder/with-secret"  # noqa: S105 - the name of an index
 _WITH_POLICY: Final = "cinder/with-policy"
@@ -118,18 +117,17 @@ async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> N
 
 
 def build_controller(host_mounts: Mapping[str, str] | None = None) -> ControllerSpec[CinderState, Plan]:
-    """Build a controller with its own health cache. Children are garbage collected, so it needs no finalizer.
+    """Build a controller. Children are garbage collected, so it needs no finalizer.
 
     In one-machine mode, `host_mounts` gives the directory of each `server:path` export.
     """
-    health: dict[Key, ApiHealth] = {}
     return ControllerSpec(
         name="cinder",
         kind=KIND,
         finalizer=None,
-        observe=partial(observe, health, HealthCache(), host_mounts or {}),
+        observe=partial(observe, host_mounts or {}),
         decide=decide,
-        apply=partial(apply, health),
+        apply=apply,
         report=report,
         watches=_WATCHES,
         indices=_INDICES,

@@ -14,6 +14,7 @@ from moorage.cinder.workload import storage_check
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
+from moorage.core.conditions import find
 from moorage.core.meta import JsonObject, is_terminating, text_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
@@ -24,6 +25,7 @@ from moorage.openstack.jobs import JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.openstack.pods import API
 from moorage.openstack.trial.run import leftover
+from moorage.openstack.workloads import HEALTHY_FOR, api_problem
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
@@ -35,13 +37,11 @@ from .backup_status import missing_host_mount, monitor_fault, storage_hold
 from .decide_backends import backends_projected, migration, orphans_removed, volume_services
 from .network import held_egress, network_policy
 from .render import SharedObjects
-from .state import CheckHealth, CinderState, Plan, RuleResult
+from .state import CinderState, Plan, RuleResult
 from .upgrade import gate, trial
 from .upgrade.path import path_fault
 from .verdict import request_failure
 
-HEALTHY_FOR: Final = 30.0
-"""Seconds for which a successful health check is reused."""
 _POLL: Final = 10.0
 
 
@@ -250,15 +250,8 @@ def _upgrade_progress(state: CinderState, message: str) -> str:
 def healthy(state: CinderState) -> RuleResult:
     if not has_ready_pod(state.owned(DEPLOYMENT)):
         return Waiting("EndpointNotReady", "no API pod is ready", after=_POLL)
-    health = state.health
-    fresh = health is not None and health.ok and (state.now - health.at).total_seconds() < HEALTHY_FOR
-    url = state.cinder.internal_endpoint.removesuffix("/v3") + PROFILE.health_path
-    if not fresh and (plan := state.once("HealthCheck", CheckHealth(url))):
-        return plan
-    assert health is not None
-
-    if not health.ok:
-        return Waiting(health.reason, health.message, after=_POLL)
+    if problem := api_problem(state.health, find(state.stored, "CinderAPIReady")):
+        return problem
     if failure := request_failure(state):
         return Waiting("APIUnhealthy", failure.message, after=_POLL)
     return Satisfied("APIHealthy")

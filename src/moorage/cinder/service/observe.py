@@ -14,7 +14,7 @@ from moorage.cinder.types.service import KIND, Cinder, parse_cinder
 from moorage.cinder.workload import storage_check
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.failures import confidential_values, list_pods, pod_failures
-from moorage.cinder.workload.health import HealthCache
+from moorage.cinder.workload.health import pod_report
 from moorage.cinder.workload.names import (
     BACKEND_LABEL,
     BACKUP,
@@ -48,7 +48,7 @@ from moorage.runtime.failures.pod_failures import SERVING, job_name
 from moorage.runtime.projection import rolled_out
 
 from . import connections, manifests, queues
-from .api_probe import probe_api
+from .api_probe import api_health, probe_api
 from .attached import AttachedBackend
 from .autoscaling import vertical_autoscalers
 from .backup import BackupFiles, backup_files, backup_secret
@@ -57,7 +57,7 @@ from .backup_target import BackupTarget, backup_target
 from .credentials import Secrets, secret_names
 from .findings import CinderFindings, cinder_findings
 from .render import render_shared
-from .state import ApiHealth, CinderState
+from .state import CinderState
 from .storage_access import MountedFiles, storage_access
 from .upgrade.candidate import TRIAL, Candidate, candidate_of
 
@@ -77,14 +77,9 @@ _CHILDREN: Final = (
 _COMPONENT: Final = "app.kubernetes.io/component"
 
 
-async def observe(
-    health: dict[Key, ApiHealth], monitors: HealthCache, host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Key
-) -> CinderState | None:
+async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Key) -> CinderState | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
-        health.pop(key, None)
-        monitors.forget(key)
-        monitors.forget(_scheduler_key(key))
         metrics.set_findings(KIND.kind, key, None)
         metrics.set_gauge(metrics.DB_PURGE_FAILED, key, None)
         return None
@@ -164,16 +159,18 @@ async def observe(
         volume_deployments=volume_deployments,
         orphans=tuple(_orphans(ctx, cinder, backends)),
         last_purge=_last_purge(ctx, live.get((CRON_JOB.kind, f"{key.name}-{manifests.DB_PURGE}"))),
-        health=health.get(key),
     )
     _measure(state)
 
     if target and (deployment := state.owned(DEPLOYMENT, BACKUP)):
         labels = cinder.instance.selector(BACKUP)
-        state = replace(state, backup_pod=await monitors.report(ctx, key, cinder, deployment, key.name, labels))
+        state = replace(
+            state, backup_pod=await pod_report(ctx, (KIND.resource, key), cinder, deployment, key.name, labels)
+        )
         state = _with_backup_change(ctx, state, deployment, secrets)
 
-    state = replace(state, probed=await probe_api(ctx, state), audit=await _audit(monitors, ctx, state))
+    state = replace(state, health=await api_health(ctx, state))
+    state = replace(state, probed=await probe_api(ctx, state), audit=await _audit(ctx, state))
     metrics.set_findings(KIND.kind, key, state.audit.findings)
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
 
@@ -191,20 +188,15 @@ def _candidate(
     )
 
 
-async def _audit(monitors: HealthCache, ctx: ReconcileContext, state: CinderState) -> CinderFindings:
+async def _audit(ctx: ReconcileContext, state: CinderState) -> CinderFindings:
     cinder = state.cinder
     scheduler = state.owned(DEPLOYMENT, SCHEDULER)
     if scheduler is None or not rolled_out(scheduler):
         return CinderFindings()
 
     labels = cinder.instance.selector(SCHEDULER)
-    report = await monitors.report(ctx, _scheduler_key(cinder.key), cinder, scheduler, state.name, labels)
+    report = await pod_report(ctx, (KIND.resource, cinder.key), cinder, scheduler, state.name, labels)
     return cinder_findings(cinder, state.backends, report.diagnosis.inventory if report.diagnosis else None, state.now)
-
-
-def _scheduler_key(cinder: Key) -> Key:
-    """The Cinder's own key has the report of its backup service."""
-    return cinder._replace(name=f"{cinder.name}/{SCHEDULER}")
 
 
 def _with_backup_change(

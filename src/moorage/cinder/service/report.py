@@ -102,7 +102,7 @@ EVENTS: Final = (
 _STEPS: Final = {
     "Config": "SecretsReady", "Prune": "SecretsReady", "Trial": "SecretsReady", "NetworkPolicy": "NetworkPolicyReady",
     "Bootstrap": "BootstrapReady", "Database": "DatabaseReady", "Scheduler": "SchedulerReady", "Backup": "BackupReady",
-    "APIDeployment": "DeploymentReady", "Orphans": "VolumeServicesReady", "HealthCheck": "CinderAPIReady",
+    "APIDeployment": "DeploymentReady", "Orphans": "VolumeServicesReady",
     "DBPurge": "DBPurgeReady", "Migration": "BackendsReady", "KeyCheck": "BackupReady", **features.CONDITIONS,
 }  # fmt: skip
 

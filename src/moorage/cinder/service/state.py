@@ -40,19 +40,11 @@ from .upgrade.candidate import Candidate, running_images
 
 Step = Literal[
     "Config", "NetworkPolicy", "Bootstrap", "Database", "Scheduler", "Backup", "APIDeployment", "Orphans", "Prune",
-    "HealthCheck", "DBPurge", "Migration", "KeyCheck", "Trial", FeatureStep,
+    "DBPurge", "Migration", "KeyCheck", "Trial", FeatureStep,
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 
-
-@dataclass(frozen=True, slots=True)
-class CheckHealth:
-    """Request the API's health endpoint."""
-
-    url: str
-
-
-Action: TypeAlias = ChildAction | Prune | CheckHealth
+Action: TypeAlias = ChildAction | Prune
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,16 +56,6 @@ class Plan:
 
 
 RuleResult: TypeAlias = Satisfied | Plan | Outcome
-
-
-@dataclass(frozen=True, slots=True)
-class ApiHealth:
-    """A health check result, with the reason and message for CinderAPIReady."""
-
-    ok: bool
-    reason: str
-    message: str
-    at: datetime
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +106,7 @@ class CinderState:
     pod_failures: Mapping[str, str] = field(default_factory=dict)
     trial_results: Mapping[str, Results] = field(default_factory=dict)
     database_findings: Findings | None = None
-    health: ApiHealth | None = None
+    health: Check | None = None
     probed: tuple[Check, ...] = ()
     audit: CinderFindings = field(default_factory=CinderFindings)
     done: frozenset[Step] = frozenset()

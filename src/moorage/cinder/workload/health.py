@@ -4,17 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
 from typing import Final
 
 from pydantic import ValidationError
 
 from moorage.cinder.types.service import Cinder
-from moorage.core.meta import JsonObject, Key, is_terminating, text_at
+from moorage.core.health import Check, Result
+from moorage.core.meta import JsonObject, is_terminating, text_at
 from moorage.http.errors import HttpError
 from moorage.kube.errors import Forbidden
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, has_container_error
+from moorage.runtime.probes import Probe, Subject
 from moorage.runtime.projection import replaced, rolled_out
 
 from .diagnosis import Diagnosis, PodReport
@@ -23,58 +24,65 @@ from .pods import MONITOR_PORT
 
 _TIMEOUT: Final = 2.0
 _MAX_RESPONSE: Final = 2**20
-_REUSE: Final = timedelta(seconds=3)
-_REUSE_UNREACHABLE: Final = timedelta(minutes=2)
-"""An operator that cannot reach ready pods would otherwise spend its workers on timeouts."""
+_REUSE: Final = {Result.PASSED: 3.0, Result.FAILED: 120.0, Result.UNTESTABLE: 0.0}
+"""In seconds. An operator that cannot reach ready pods would otherwise spend its workers on timeouts."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Entry:
-    deployment_version: str
-    expires: datetime
-    pod: JsonObject | None
-    report: PodReport
+class _Reading(Check):
+    """The result of a monitor's probe.
+
+    Args:
+        version: that of the Deployment.
+        error: why the pods could not be listed.
+    """
+
+    version: str = ""
+    pod: JsonObject | None = None
+    report: PodReport = field(default_factory=PodReport)
+    error: Exception | None = None
 
 
-@dataclass
-class HealthCache:
-    """The last report of each service. Pods are listed only after the Deployment changed or a request failed."""
+async def pod_report(
+    ctx: ReconcileContext,
+    subject: Subject,
+    cinder: Cinder,
+    deployment: JsonObject,
+    host: str,
+    labels: Mapping[str, str],
+) -> PodReport:
+    """Report on the service `host`, whose pods have these labels.
 
-    _entries: dict[Key, _Entry] = field(default_factory=dict)
+    Pods are listed only after the Deployment changed or a request failed.
+    """
+    if not replaced(deployment) and deployment["metadata"].get("generation", 1) == 1:
+        return PodReport()  # there is no pod yet
 
-    def forget(self, key: Key) -> None:
-        self._entries.pop(key, None)
+    name = deployment["metadata"]["name"]
+    version = deployment["metadata"]["resourceVersion"]
+    latest = ctx.probes.latest(subject, name)
+    known = latest if isinstance(latest, _Reading) and latest.version == version and rolled_out(deployment) else None
 
-    async def report(
-        self,
-        ctx: ReconcileContext,
-        key: Key,
-        cinder: Cinder,
-        deployment: JsonObject,
-        host: str,
-        labels: Mapping[str, str],
-    ) -> PodReport:
-        """Report on the service `host`, whose pods have these labels. `key` names the resource that it belongs to."""
-        version = deployment["metadata"]["resourceVersion"]
-        known = self._entries.get(key)
-        pod = None
-        report = PodReport()
+    async def read() -> Check:
+        if known and known.pod and (diagnosis := await _diagnosis(ctx, known.pod, host)):
+            return replace(known, report=PodReport(diagnosis))
 
-        if known is not None and known.deployment_version == version:
-            if ctx.now() < known.expires:
-                return known.report
-            if known.pod is not None and known.report.diagnosis is not None and rolled_out(deployment):
-                pod = known.pod
-                report = PodReport(await _diagnosis(ctx, known.pod, host))
-
-        may_have_pods = replaced(deployment) or deployment["metadata"].get("generation", 1) > 1
-        if report.diagnosis is None and may_have_pods:
+        try:
             pod, report = await _find_pod(ctx, cinder, deployment, labels, host)
+        except Exception as error:  # noqa: BLE001  the reconcile raises it
+            return _Reading(name, Result.UNTESTABLE, "PodsUnknown", error=error)
 
-        unreachable = report.diagnosis is None and rolled_out(deployment)
-        expires = ctx.now() + (_REUSE_UNREACHABLE if unreachable else _REUSE)
-        self._entries[key] = _Entry(version, expires, pod, report)
-        return report
+        if report.diagnosis is None and rolled_out(deployment):
+            return _Reading(name, Result.FAILED, "MonitorUnreachable", report=report)
+        return _Reading(name, Result.PASSED, "PodsRead", version=version, pod=pod, report=report)
+
+    probe = Probe(name, read, version, lifetime=lambda check, _failures: _REUSE[check.result], timeout=None)
+    found = await ctx.probes.check(ctx, subject, probe, until_done=True)
+    if not isinstance(found, _Reading):
+        return PodReport()
+    if found.error:
+        raise found.error  # an empty report would clear a known fault
+    return found.report
 
 
 async def _find_pod(

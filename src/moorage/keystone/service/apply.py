@@ -22,7 +22,7 @@ from moorage.runtime.projection import ensure_bundle, prune
 from moorage.runtime.retention import PatchOwner
 from moorage.runtime.spec import Event
 
-from . import manifests, metrics, observe, secret_store
+from . import manifests, metrics, secret_store
 from .federation import secrets as federation_secrets
 from .keys import repository
 from .keys.backup import stop_backup
@@ -33,14 +33,13 @@ from .plan import (
     GeneratePair,
     GeneratePassphrase,
     Plan,
-    Probe,
     RotatePassword,
     StageKeys,
     SwitchPair,
     Warn,
 )
 from .render import PASSPHRASE, desired_state
-from .state import Health, KeystoneState
+from .state import KeystoneState
 
 _KEY_BYTES: Final = 32
 
@@ -48,14 +47,13 @@ _KEY_BYTES: Final = 32
 @dataclass
 class _Results:
     written: dict[tuple[str, str], JsonObject | None] = field(default_factory=dict)
-    health: Health | None = None
     events: list[Event] = field(default_factory=list)
 
     def record(self, obj: JsonObject) -> None:
         self.written[obj["kind"], obj["metadata"]["name"]] = obj
 
 
-async def apply(cache: observe.HealthCache, ctx: ReconcileContext, state: KeystoneState, plan: Plan) -> KeystoneState:
+async def apply(ctx: ReconcileContext, state: KeystoneState, plan: Plan) -> KeystoneState:
     """Apply a plan. A refused write is recorded in the state, while conflicts and transport errors are raised."""
     result = await children.apply_step(
         plan.step,
@@ -70,10 +68,8 @@ async def apply(cache: observe.HealthCache, ctx: ReconcileContext, state: Keysto
     if result.refusal is not None:
         return replace(state, refusal=result.refusal)
     results = result.state
-    if results.health is not None:
-        cache.health[state.keystone.metadata.uid] = results.health
     done = _rerender(state.after(plan.step, results.written))
-    return replace(done, health=results.health or done.health, events=(*done.events, *results.events))
+    return replace(done, events=(*done.events, *results.events))
 
 
 def _rerender(state: KeystoneState) -> KeystoneState:
@@ -123,8 +119,6 @@ async def _perform(ctx: ReconcileContext, state: KeystoneState, results: _Result
             await _switch(ctx, action, results)
         case Warn(reason, message):
             results.events.append(Event("Warning", reason, message))
-        case Probe():
-            results.health = await observe.probe(ctx, action)
 
     return results
 

@@ -9,13 +9,14 @@ from functools import partial
 from typing import Final
 
 from moorage.core import cron
-from moorage.core.conditions import find
-from moorage.core.health import PROBE_AT, Check, Result
+from moorage.core.health import PROBE_AT, Check, Result, pending
 from moorage.core.meta import JsonObject, status_of, text_at, value_at
+from moorage.http.errors import HttpError
 from moorage.keystone.backend.admin_login import password_of, shared_login
 from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.types.service import KIND, AdminLogin, Keystone
 from moorage.openstack.database import database_name
+from moorage.openstack.health import TIMEOUT, check_api, health_probe, unhealthy
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import IdentityError, NotConnected, ServerFailed, Unauthorized, Unreachable
 from moorage.openstack.jobs import input_hash, job_state
@@ -26,8 +27,11 @@ from moorage.openstack.public_endpoint import public_endpoint_probe
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.probes import Probe
+from moorage.runtime.projection import rolled_out
 
+from . import metrics
 from .conf import declared_options
+from .federation.proxy import HEALTH_CHECK_PATH
 from .keys.repository import version_of
 from .manifests import bootstrap
 from .state import KeystoneState
@@ -38,7 +42,40 @@ _ROUTE_DELAY: Final = timedelta(minutes=5)
 """How long after its publication a URL may still be unknown to its proxy."""
 _ENDPOINT_DELAY: Final = 1.0
 """Seconds that a Service may take to reach a pod that has become ready."""
+_NOT_ROUTED: Final = ("EndpointNotReady", "ConnectionFailed")
+"""The health check's reasons while the Service does not reach a new pod yet."""
 _ROLLING_OUT: Final = ("NewReplicaSetCreated", "FoundNewReplicaSet", "ReplicaSetUpdated")
+
+
+async def api_health(ctx: ReconcileContext, state: KeystoneState) -> Check | None:
+    """Run the anonymous check behind KeystoneAPIReady, once there is a pod to ask."""
+    deployment = owned(state, DEPLOYMENT)
+    if not value_at(deployment, "status", "readyReplicas") and not rolled_out(deployment):
+        return None
+
+    database = database_name(state.keystone.spec.database)
+    run = partial(check_health, ctx, state.keystone.internal_endpoint, database)
+    probe = health_probe(run, (state.keystone.metadata.uid, database, rolled_out(deployment)), metrics.DURATION)
+    return await ctx.probes.check(ctx, (KIND.resource, state.key), probe)
+
+
+async def check_health(ctx: ReconcileContext, url: str, database: str) -> Check:
+    """`GET /v3` needs no database, so a second request looks up a nonexistent identity provider.
+
+    That needs no token and leaves no entry in Keystone's log.
+    """
+    check = await check_api(ctx, url)
+    if check.passed and not await _database_responds(ctx, url.removesuffix("/v3") + HEALTH_CHECK_PATH):
+        return unhealthy("DatabaseUnavailable", f"Keystone responds but cannot use its database ({database})")
+    return check
+
+
+async def _database_responds(ctx: ReconcileContext, url: str) -> bool:
+    """Accept any status below 500. Without a database, Keystone hangs or drops the connection."""
+    try:
+        return (await ctx.workloads.get(url, TIMEOUT)).status < 500
+    except (TimeoutError, HttpError, OSError):
+        return False
 
 
 async def with_checks(ctx: ReconcileContext, state: KeystoneState, tokens: Tokens) -> KeystoneState:
@@ -130,8 +167,10 @@ def _login(state: KeystoneState) -> Login | None:
 
 def _without_login(state: KeystoneState) -> Check:
     """An outage of the database also stops bootstrap, and then only the anonymous health check shows it."""
-    api = find(state.stored, "KeystoneAPIReady")
-    if api is not None and api.reason == "DatabaseUnavailable":
+    api = state.health
+    if api is not None and api.result is Result.PENDING:
+        return pending(API)
+    if api is not None and api.fails and api.reason not in _NOT_ROUTED:
         return Check(API, Result.UNREACHABLE, api.reason, api.message, state.keystone.internal_endpoint, _logs(state))
     return Check(API, Result.UNTESTABLE, "NotBootstrapped", "bootstrap has not applied the current settings yet")
 

@@ -19,7 +19,7 @@ from moorage.runtime.spec import ControllerSpec
 from .apply import apply
 from .decide import decide
 from .keys.backup import protect_backups
-from .observe import BACKENDS_OF, INDICES, WATCHES, HealthCache, observe
+from .observe import BACKENDS_OF, INDICES, WATCHES, observe
 from .plan import Plan
 from .report import report
 from .retention import corrections, retention_of
@@ -47,15 +47,14 @@ async def _follow_deletion_policy(ctx: ReconcileContext, obj: JsonObject) -> Non
 
 
 def build_controller() -> ControllerSpec[KeystoneState, Plan]:
-    """Build a controller with its own health cache. Children are garbage collected, so it needs no finalizer."""
-    cache = HealthCache()
+    """Build a controller with its own tokens. Children are garbage collected, so it needs no finalizer."""
     return ControllerSpec(
         name="keystone",
         kind=KIND,
         finalizer=None,
-        observe=partial(observe, cache),
+        observe=partial(observe, {}),
         decide=decide,
-        apply=partial(apply, cache),
+        apply=apply,
         report=report,
         watches=(*WATCHES, *_PRUNING.watches),
         indices=(*INDICES, *_PRUNING.indices),

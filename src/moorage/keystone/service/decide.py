@@ -21,14 +21,13 @@ from moorage.core.secret_data import SecretFault
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.holds.causes import PROVIDER_GATE
 from moorage.keystone.types.service import PUBLIC_ENDPOINT_READY
-from moorage.openstack.database import database_name
 from moorage.openstack.external.autoscaling import autoscaled
 from moorage.openstack.external.rules import feature_rule, is_autoscaled, prerequisite
 from moorage.openstack.jobs import JobReasons
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, NETWORK_POLICY, PVC, SECRET, SERVICE
 from moorage.openstack.trial.connection import Unusable
 from moorage.openstack.trial.decide import TESTING
-from moorage.openstack.workloads import rollout_progress
+from moorage.openstack.workloads import HEALTHY_FOR, api_problem, rollout_progress
 from moorage.runtime.children import Ensure, Prune, Remove
 from moorage.runtime.failures.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
@@ -40,7 +39,7 @@ from .federation.projection import CONFIG_VOLUME, may_be_enabled
 from .keys import decide as key_rules
 from .keys.backup import key_backup_feature
 from .manifests import bootstrap, trust_flush
-from .plan import Action, Plan, Probe, Step
+from .plan import Action, Plan, Step
 from .render import CONFIG_BASE, DOMAINS_BASE, FEDERATION_BASE, base_children, bundles, workload
 from .retention import corrections
 from .rollout_batching import being_disabled, pause
@@ -55,8 +54,6 @@ RETAIN: Final = 3
 """How many superseded versions of each content-hashed ConfigMap or Secret are kept."""
 CONFIDENTIAL: Final = (".client", "sp-key.pem")
 """Suffixes of the sidecar files that contain a client secret or private key."""
-HEALTHY_FOR: Final = 30.0
-"""Seconds for which a successful health check is reused."""
 MAX_LISTED: Final = 20
 """Most backends to name in a message."""
 
@@ -294,18 +291,11 @@ def pruned(state: KeystoneState) -> RuleResult:
 
 
 def api(state: KeystoneState) -> RuleResult:
-    """Check the API's health. The first check waits for bootstrap, since logins fail until then."""
+    """Report the API's health. The first report waits for bootstrap, since logins fail until then."""
     before = find(state.stored, "KeystoneAPIReady")
     if (before is None or not before.is_true) and not isinstance(bootstrapped(state), Satisfied):
         return Waiting("EndpointNotReady", "the administrator has not been created yet", after=10)
-    health = state.health
-    fresh = health is not None and health.ok and (state.now - health.at).total_seconds() < HEALTHY_FOR
-    if not fresh and "HealthCheck" not in state.done:
-        return Plan(
-            "HealthCheck", (Probe(state.keystone.internal_endpoint, database_name(state.keystone.spec.database)),)
-        )
-    assert health is not None
-    return Satisfied("APIHealthy") if health.ok else Waiting(health.reason, health.message, after=10)
+    return api_problem(state.health, before) or Satisfied("APIHealthy")
 
 
 def bootstrapped(state: KeystoneState) -> RuleResult:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -14,7 +14,6 @@ from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of, status_of, text_at
 from moorage.core.outcome import Waiting
 from moorage.core.remote_errors import redact
-from moorage.http.errors import HttpError
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from moorage.keystone.backend.ldap import rollout_gate
@@ -35,7 +34,6 @@ from moorage.openstack.external.feature import Feature, problem_of
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import FeatureStep, common_features, referenced
 from moorage.openstack.external.vertical_autoscaling import vertical_feature
-from moorage.openstack.health import TIMEOUT, check_api
 from moorage.openstack.identity.client import Tokens
 from moorage.openstack.jobs import duration, job_state, unfinished_jobs
 from moorage.openstack.kinds import (
@@ -61,24 +59,21 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.workload_failures import workload_failures
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
-from moorage.runtime.workload_http import WorkloadHttp
 
 from . import connections, metrics, old_pods
 from .backends import AttachedBackend
-from .checks import with_checks
+from .checks import api_health, with_checks
 from .domains import data_of
 from .endpoint_hold import with_served_endpoint
 from .federation import pods
-from .federation.proxy import HEALTH_CHECK_PATH
 from .federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
 from .holds import keep_served, with_provider_holds
 from .keys.backup import key_backup_feature
 from .keys.repository import rotated_at
-from .plan import Probe
 from .render import DesiredState, Inputs, desired_state, exclusions
 from .retention import keystones_named_by
 from .secret_store import NEXT_PASSWORD, password_push_feature
-from .state import Health, KeystoneState, mounted
+from .state import KeystoneState, mounted
 from .takeover import ROTATION_JOBS
 from .unparseable import with_unparseable
 from .upgrade import progress as upgrade
@@ -121,28 +116,14 @@ _SUFFIXES: Final[tuple[tuple[ResourceType, tuple[str, ...]], ...]] = (
 """Name suffixes of the children to observe."""
 
 
-@dataclass
-class HealthCache:
-    """The last health check result of each Keystone, by UID, and the token of its probe."""
-
-    health: dict[str, Health] = field(default_factory=dict)
-    names: dict[Key, str] = field(default_factory=dict)
-    tokens: dict[Key, Tokens] = field(default_factory=dict)
-
-    def forget(self, key: Key) -> None:
-        self.tokens.pop(key, None)
-        self.health.pop(self.names.pop(key, ""), None)
-
-
-async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> KeystoneState | None:
+async def observe(tokens: dict[Key, Tokens], ctx: ReconcileContext, key: Key) -> KeystoneState | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
-        cache.forget(key)
+        tokens.pop(key, None)
         metrics.forget(key)
         return None
 
     keystone = KIND.parse(obj)
-    cache.names[key] = keystone.metadata.uid
     live = _live(ctx, key)
     stored = conditions.from_wire(status_of(obj).get("conditions"))
     features = _features(ctx, keystone)
@@ -161,14 +142,13 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
         live={**live, **external.live},
         features=features,
         unavailable=external.unavailable,
-        health=cache.health.get(keystone.metadata.uid),
     )
     if _has_unfinished_work(live) or upgrade.phase(state) or old_pods.have_leftovers(state):
         state = await _with_pods(ctx, state)
 
     _measure(state)
-    tokens = cache.tokens.setdefault(key, Tokens(ctx.now))
-    return await with_checks(ctx, state, tokens)
+    state = replace(state, health=await api_health(ctx, state))
+    return await with_checks(ctx, state, tokens.setdefault(key, Tokens(ctx.now)))
 
 
 def _render(ctx: ReconcileContext, inputs: Inputs) -> tuple[Inputs, DesiredState]:
@@ -372,28 +352,6 @@ def _measure_pair(state: KeystoneState) -> None:
     first = min(found, key=lambda item: precedence(item.backend), default=None)
     data = (first.inputs.secrets.get(pair_secret(first.backend)) or {}) if first else {}
     metrics.certificate_expiry(state.key, not_after(data.get(CERTIFICATE, b"")) if first else None)
-
-
-async def probe(ctx: ReconcileContext, action: Probe) -> Health:
-    """Check the API and its database. Messages stay the same while the state does.
-
-    `GET /v3` needs no database, so a second request looks up a nonexistent identity provider. That needs no token and
-    leaves no entry in Keystone's log.
-    """
-    ok, reason, message = await check_api(ctx, action.url)
-    if ok and not await _database_responds(ctx.workloads, action.url.removesuffix("/v3") + HEALTH_CHECK_PATH):
-        reason = "DatabaseUnavailable"
-        ok = False
-        message = f"Keystone responds but cannot use its database ({action.database})"
-    return Health(ok, reason, message, ctx.now())
-
-
-async def _database_responds(http: WorkloadHttp, url: str) -> bool:
-    """Accept any status below 500. Without a database, Keystone hangs or drops the connection."""
-    try:
-        return (await http.get(url, TIMEOUT)).status < 500
-    except (TimeoutError, HttpError, OSError):
-        return False
 
 
 # --- watches

@@ -14,7 +14,7 @@ from .keys.repository import Keys
 
 Step = Literal[
     "DBConnectionSecret", "FederationSecrets", "SPMetadata", "Config", "FernetKeys", "CredentialKeys", "NetworkPolicy",
-    "Database", "Deployment", "SAMLWorkload", "Prune", "HealthCheck", "Bootstrap", "TrustFlush", "TakeOver",
+    "Database", "Deployment", "SAMLWorkload", "Prune", "Bootstrap", "TrustFlush", "TakeOver",
     "PasswordRotation", "Retention", FeatureStep,
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
@@ -83,14 +83,6 @@ class Warn:
     message: str
 
 
-@dataclass(frozen=True, slots=True)
-class Probe:
-    """Check the API's health. `database` names the database in failure messages."""
-
-    url: str
-    database: str
-
-
 Action: TypeAlias = (
     ChildAction
     | PatchOwner
@@ -103,7 +95,6 @@ Action: TypeAlias = (
     | GeneratePair
     | SwitchPair
     | Warn
-    | Probe
 )
 
 

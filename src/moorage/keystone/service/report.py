@@ -94,8 +94,7 @@ _STEPS: Final = {
     "SPMetadata": "IdentityBackendsReady", "SAMLWorkload": "DeploymentReady", "Config": "SecretsReady",
     "Prune": "SecretsReady", "FernetKeys": "FernetKeysReady", "CredentialKeys": "CredentialKeysReady",
     "NetworkPolicy": "NetworkPolicyReady", "Database": "DatabaseReady", "Deployment": "DeploymentReady",
-    "HealthCheck": "KeystoneAPIReady", "Bootstrap": "BootstrapReady", "TrustFlush": "TrustFlushReady",
-    "TakeOver": "FernetKeysReady",
+    "Bootstrap": "BootstrapReady", "TrustFlush": "TrustFlushReady", "TakeOver": "FernetKeysReady",
     "PasswordRotation": "PasswordRotationReady", "Retention": "SecretsReady", **features.CONDITIONS,
 }  # fmt: skip
 

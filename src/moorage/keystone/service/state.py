@@ -26,16 +26,6 @@ from .render import DesiredState, Inputs
 
 
 @dataclass(frozen=True, slots=True)
-class Health:
-    """A health check result, with the reason and message for KeystoneAPIReady."""
-
-    ok: bool
-    reason: str
-    message: str
-    at: datetime
-
-
-@dataclass(frozen=True, slots=True)
 class KeystoneState:
     """The inputs, desired state, live children and progress of one reconcile.
 
@@ -56,7 +46,7 @@ class KeystoneState:
     stored: tuple[Condition, ...] = ()
     live: Mapping[tuple[str, str], JsonObject] = field(default_factory=dict, repr=False)
     done: frozenset[Step] = frozenset()
-    health: Health | None = None
+    health: Check | None = None
     refusal: Refusal[Step] | None = None
     events: tuple[Event, ...] = ()
     namespace_terminating: bool = False

@@ -18,6 +18,3 @@ live:
     metadata:
       annotations:
         moorage.internal/rotated-at: '2026-10-01T00:00:00Z'
-health:
-  ok: true
-  reason: APIHealthy

@@ -1,3 +1,2 @@
-step: HealthCheck
-actions:
-- Probe http://keystone.openstack.svc.cluster.local:5000/v3 (the SQLite file on its volume)
+outcome: Done
+after: 30.0
