@@ -10,7 +10,7 @@ from moorage.cinder.service import api_probe
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.cli import status
-from moorage.core.health import health_of
+from moorage.core.health import PROBE_AT, health_of
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 
 pytestmark = pytest.mark.slow
@@ -60,6 +60,9 @@ async def test_api_that_refuses_users_fails_until_it_is_repaired(harness, monkey
         broken.setattr(harness.api, setting, value)
         assert await verdict(harness) == ("Failing", reason)
         assert (await harness.condition(CINDER, "cinder", "Ready"))[0] == "False"
+
+    if reason == "ServiceUserRefused":  # its backoff outlasts a restart of the operator
+        await harness.client.patch(CINDER, harness.key("cinder"), {"metadata": {"annotations": {PROBE_AT: "now"}}})
 
     assert await verdict(harness) == WORKING
     assert harness.writes == []
