@@ -18,7 +18,6 @@ from . import manifests
 from .detach import detach, stop_service, sweep_secrets
 from .holds import edit_lacks_key, remove_check_job, storage_hold
 from .render import Unrenderable
-from .rollout import desired_deployment
 from .state import BackendState, Plan
 
 POLL: Final = 15.0
@@ -48,7 +47,7 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
 
     if "VolumeService" not in state.done:
         projection = _projection(state, cinder, files) if files else []
-        deployment = None if state.move_wait else desired_deployment(state)
+        deployment = None if state.move_wait else state.desired
         rollout = [Ensure(DEPLOYMENT, deployment)] if deployment else []
         return Plan("VolumeService", (*projection, *rollout))
 

@@ -32,7 +32,7 @@ from .findings import backend_findings
 from .holds import running_backend
 from .manifests import labels, storage_of
 from .render import option_faults, render_files
-from .rollout import allowed_wait
+from .rollout import allowed_wait, desired_deployment
 from .running_moves import has_running_move
 from .state import BackendState, MoveWait
 
@@ -103,6 +103,8 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
     )
     if change := _storage_change(ctx, state):
         state = replace(state, storage_change=change, check=await observed_run(ctx, cinder, state.check.job))
+
+    state = replace(state, desired=desired_deployment(state))
     return replace(state, move_wait=await _move_wait(ctx, state, cinder))
 
 

@@ -37,7 +37,7 @@ def allowed_wait(state: BackendState, storage_revision: str, now: datetime) -> M
     if state.cinder is None or live is None or not _is_working(state):
         return None
 
-    desired = desired_deployment(state)
+    desired = state.desired
     if desired is None or _template_hash(desired) == _template_hash(live):
         return None
     if _host_paths(live) - _host_paths(desired):

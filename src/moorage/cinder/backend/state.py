@@ -83,6 +83,7 @@ class BackendState:
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         storage_change: the new storage settings or key, while they need a test before the service gets them.
         deployment, job, check: the objects with these children's names, owned or not.
+        desired: the Deployment to run. It is built once, because that is a large part of a reconcile's CPU time.
         secrets: every generation of the projection Secret.
         done: the steps already applied in this reconcile.
     """
@@ -100,6 +101,7 @@ class BackendState:
     host_mounts: Mapping[str, str] | None = None
     deployment: JsonObject | None = field(default=None, repr=False)
     job: JsonObject | None = field(default=None, repr=False)
+    desired: JsonObject | None = field(default=None, repr=False)
     check: Run = field(default_factory=Run)
     storage_change: StorageChange | None = None
     move_wait: MoveWait | None = None
