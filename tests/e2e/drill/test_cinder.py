@@ -2,10 +2,12 @@
 
 import pytest
 from tests.cinder.harness import CINDER
+from tests.e2e.cloud import KEYSTONE
+from tests.real.process import poll
 
-from .cinder import ROWS
+from .cinder import ROWS, set_service_password
 from .cinder_site import cinder_site
-from .drill import exercises
+from .drill import exercises, status_of
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
 
@@ -27,6 +29,39 @@ def test_bootstrap_gives_a_new_service_password_to_keystone(site):
         site.patch(CINDER, "cinder", {"spec": {"bootstrap": None}})
 
     assert site.secret("cinder-authtoken", "password") == "from a file"
+    assert site.users_succeed()
+
+
+@pytest.fixture
+def lockout_policy(site):
+    def declare(options):
+        site.patch(KEYSTONE, "keystone", {"spec": {"extraConfig": {"security_compliance": options}}})
+        for kind in ("Keystone", "Cinder"):
+            site.machine.run("wait", kind, kind.lower(), "-n", site.namespace, "--timeout", "300s")
+
+    site.select("Cinder", "cinder")
+    declare({"lockout_failure_attempts": "2"})
+    yield
+    declare(None)
+
+
+@pytest.mark.acceptance
+def test_probes_do_not_lock_the_service_user_through_restarts(site, lockout_policy):
+    def refusals():
+        return status_of(site, "Cinder", "cinder")["health"].get("refusals")
+
+    set_service_password(site, "changed in Keystone")
+    poll(refusals, what="the refusal is stored", limit=60, interval=1)
+    first = refusals()
+
+    site.machine.kill()
+    site.machine.start()
+    site.restart_pods()
+    assert refusals() == first
+
+    site.declare("cinder-service-user", "password", "changed in Keystone")
+    poll(lambda: not refusals(), what="the new password is accepted", limit=300, interval=1)
+    site.machine.run("wait", "Cinder", "cinder", "-n", site.namespace, "--timeout", "300s")
     assert site.users_succeed()
 
 
