@@ -55,7 +55,9 @@ _QUOTED: Final = r""" "(?:\\.|[^"\\])*"? | '(?:\\.|[^'\\])*'? """
 _SCHEME: Final = r"(?:bearer|basic|digest|token)\s+"
 
 _PEM: Final = _Rule(
-    r"(-----BEGIN [A-Z ]{0,40}PRIVATE KEY-----(?:[\w\s+/=\\:,]|-(?!-))*(?:-+END [A-Z ]+-+)?)", "<private key>"
+    r"(-----BEGIN [A-Z ]{0,40}PRIVATE KEY-----(?:[\w\s+/=\\:,]|-(?!-))*(?:-+END [A-Z ]+-+)?)",
+    "<private key>",
+    needs="-----BEGIN",
 )
 _CREDENTIALS: Final = (
     _Rule(rf"(?i){_NAME_END} += +(?!(?:true|false)\b)(.+)", needs=" = "),  # an INI option, whose value may have spaces
@@ -63,14 +65,14 @@ _CREDENTIALS: Final = (
     _Rule(rf"""(?i)(?:{_WORDS})": ?"((?:\\.|[^"\\])+)""", needs='":'),
     _Rule(rf"""(?i)(?:{_WORDS})': ?'((?:\\.|[^'\\])+)""", needs="':"),
     _Rule(r"(?i)\bOIDC\w*(?:secret|passphrase|password)[ \t]+(.+)"),  # a directive of Apache
-    _Rule(r"://(?!USER:PASSWORD@)[^/\s:]*:([^/\s]*)@"),  # but not the form that an error asks for
+    _Rule(r"://(?!USER:PASSWORD@)[^/\s:]*:([^/\s]*)@", needs="@"),  # but not the form that an error asks for
     # A password with a slash, unlike a port and a path.
-    _Rule(r"""://(?!USER:PASSWORD@)[^/\s:\["]*:(?!\d+[/,"'])([^\s"]{1,256})@"""),
-    _Rule(r"(?<![\w-])(eyJ[\w-]+\.[\w-]+\.[\w-]*)", "<token>"),
-    _Rule(r"\b(gAAAA[\w-]{60,}={0,2})", "<token>"),
+    _Rule(r"""://(?!USER:PASSWORD@)[^/\s:\["]*:(?!\d+[/,"'])([^\s"]{1,256})@""", needs="@"),
+    _Rule(r"(?<![\w-])(eyJ[\w-]+\.[\w-]+\.[\w-]*)", "<token>", needs="eyJ"),
+    _Rule(r"\b(gAAAA[\w-]{60,}={0,2})", "<token>", needs="gAAAA"),
     # A cephx key of either type, or one that is encoded again as in a Secret's data.
     _Rule(r"(A[Qg][A-Za-z0-9+/]{36}==|Ag[A-Za-z0-9+/]{57}=|\bQ(?:VF|Wd)[A-Za-z0-9+/]{51,}=*)", "<cephx key>"),
-    _Rule(rf"(?i)\bauthorization: *{_SCHEME}(\S+)"),
+    _Rule(rf"(?i)\bauthorization: *{_SCHEME}(\S+)", needs=":"),
     _Rule(r"(?i)\b(?:bearer|basic)\s+(?=[a-z._~+/=-]*[\d=]|\S{16})([\w.~+/=-]{8,})"),
 )
 _SUSPECTS: Final = (

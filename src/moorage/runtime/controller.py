@@ -127,6 +127,9 @@ class Controller:
             self.queue.add(key_of(obj), Priority.CHANGE if _has_unseen_change(obj) else self._event_priority)
 
     def _update_status_metrics(self, old: JsonObject | None, new: JsonObject | None) -> None:
+        if old is not None and new is not None and old.get("status") == new.get("status"):
+            return
+
         if new is not None:
             self._shared_metrics.show_status(self.spec.kind.kind, new)
         elif old is not None:

@@ -90,7 +90,8 @@ async def _run(ctx: ReconcileContext, name: str, target: Target, list_warning: s
     if list_warning and probed.status == "True" and not probed.impact:
         probed = replace(probed, reason=LIST_TRUNCATED, message=list_warning)
 
-    failure = Result.UNREACHABLE if probed.is_inconclusive else Result.FAILED
+    may_be_lost_packet = probed.is_inconclusive and not probed.connection_refused
+    failure = Result.UNREACHABLE if may_be_lost_packet else Result.FAILED
     result = Result.PASSED if probed.responds else failure
     return _DirectoryCheck(
         name, result, probed.reason, probed.message, may_lock=probed.bind_refused, probed=probed, settings=target
