@@ -117,7 +117,7 @@ class Cloud(Harness):
             cached_context(self.client, controllers, resolver=resolver, allowed=LOOPBACK) as ctx,
             probing_with(self.probe or _directory_answers),
         ):
-            ctx.clock = lambda: datetime.now(UTC) + timedelta(minutes=1)  # past the batching of rollouts
+            ctx.clock = lambda: datetime.now(UTC) + self.elapsed + timedelta(minutes=1)  # past the batching of rollouts
             ctx.http.fetch = self._fetch
             ctx.http.send = self.provider or ctx.http.send
 

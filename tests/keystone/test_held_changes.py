@@ -34,6 +34,7 @@ from moorage.keystone.backend.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
+from moorage.openstack.workloads import allowed_ports
 from moorage.runtime.context import ReconcileContext
 
 pytestmark = [pytest.mark.e2e, pytest.mark.case("K20")]
@@ -153,13 +154,14 @@ async def test_a_breaking_spec_change_is_held(env: HoldHarness, change: JsonObje
     assert await env.mounted() == before
 
 
-async def test_a_wrong_ca_is_held_and_the_old_egress_port_stays_open(env: HoldHarness) -> None:
+async def test_a_wrong_ca_is_held_and_both_egress_ports_are_open(env: HoldHarness) -> None:
     before = await env.cluster.client.get(NETWORK_POLICY, env.cluster.key)
     await env.cluster.put(SECRET, given.secret("ca", {"ca.crt": Authority().pem.decode()}))
     await env.edit(url=env.slapd.tls_url, tls={"caBundleSecretRef": {"name": "ca"}})
     found = await env.reconcile()
     assert (found["ConfigProjected"], found["DirectoryReachable"]) == (HELD, "False/TLSFailed")
-    assert await env.cluster.client.get(NETWORK_POLICY, env.cluster.key) == before
+    after = await env.cluster.client.get(NETWORK_POLICY, env.cluster.key)
+    assert allowed_ports(after) == allowed_ports(before) | {env.slapd.tls_port}
 
 
 async def test_the_backoff_is_shared_and_survives_restarts(env: HoldHarness) -> None:

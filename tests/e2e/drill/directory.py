@@ -66,6 +66,10 @@ class DirectorySite(Site):
         spec = {"groups": [{"name": name, "roleAssignments": [{"role": "member", "domain": True}]} for name in groups]}
         self._call(lambda api: api.client.patch(BACKEND, api.key(example.BACKEND), {"spec": spec}))
 
+    def declare_options(self, options):
+        spec = {"extraOptions": options}
+        self._call(lambda api: api.client.patch(BACKEND, api.key(example.BACKEND), {"spec": spec}))
+
     def declare_password(self, password):
         self._call(lambda api: api.set_secret("planetexpress-bind", password=password))
 

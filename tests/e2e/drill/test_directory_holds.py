@@ -76,6 +76,42 @@ def test_held_password_delays_no_revocation(site):
     assert site.users_succeed()
 
 
+def test_typo_that_disables_all_users_is_held_and_fails_if_forced(site):
+    def enable_members_of(group):
+        dn = f"cn={group},ou=people,dc=planetexpress,dc=com"
+        site.declare_options({"user_enabled_emulation": "true", "user_enabled_emulation_dn": dn})
+
+    def status():
+        return status_of(site, KIND, example.BACKEND)
+
+    enable_members_of("ship_crew")
+    moorage(site, "wait", "--timeout", "120s")
+    assert status()["health"]["verdict"] == "Working"
+
+    enable_members_of("ship_crow")
+    until_held(site, "DirectoryRejects")
+    assert "no enabled user" in status()["heldChange"]["message"]
+    site.restart_pods()
+    assert site.has_role()
+
+    with site.replacing_pods():
+        moorage(site, "force-rollout")
+    assert not site.users_succeed()
+    poll(lambda: status()["health"]["reason"] == "NoUsersFound", what="the backend is Failing", limit=60, interval=1)
+
+    with site.replacing_pods():
+        site.declare_options(None)
+    assert site.has_role()
+
+
+def test_option_that_empties_the_declared_groups_is_held(site):
+    site.declare_options({"group_members_are_ids": "true"})
+    until_held(site, "DirectoryRejects")
+    assert site.has_role()
+
+    site.declare_options(None)
+
+
 def test_right_password_reaches_the_pods_of_a_locked_account(site):
     site.require_password("rotated")
     assert not any(site.users_succeed() for _ in range(MAX_FAILURES + 1))

@@ -17,10 +17,10 @@ from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 from tests.crashpoints import Fence, cached_context, reconcile_until_stable
 from tests.e2e.example import NO_SCHEDULED_WORK
-from tests.keystone.service import given
+from tests.keystone.service import directory_jobs, given
 from tests.real.prepared_apiserver import prepared_apiserver
 
-from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.http.sessions import Sessions
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -28,7 +28,7 @@ from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CRDS, NAMESPACES
-from moorage.openstack.kinds import DEPLOYMENT, JOB, OWNED, SECRET, SERVICE
+from moorage.openstack.kinds import DEPLOYMENT, JOB, OWNED, POD, SECRET, SERVICE
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event
@@ -154,7 +154,7 @@ class KeystoneHarness:
                 await self._finish_deletion(ctx, JOB, job)
                 moved = True
             elif not (job.get("status") or {}).get("conditions") and job["metadata"]["name"] not in self.running:
-                await self._status(ctx, JOB, job, finished_job_status(failed=self.jobs_fail))
+                await self._finish_job(ctx, job)
                 moved = True
         for rt in (DEPLOYMENT, SERVICE):
             for item in (await self.client.list(rt, self.namespace)).items:
@@ -166,6 +166,14 @@ class KeystoneHarness:
                 await self._status(ctx, DEPLOYMENT, item, rolled_out_status(item))
                 moved = True
         return moved
+
+    async def _finish_job(self, ctx: ReconcileContext, job: JsonObject) -> None:
+        if self.jobs_fail or not directory_jobs.is_directory_trial(job):
+            await self._status(ctx, JOB, job, finished_job_status(failed=self.jobs_fail))
+            return
+
+        await finish_job(self.client, job, await directory_jobs.exit_code_of(self.client, job))
+        await until_cached(ctx, JOB, lambda: _version(ctx.cache.peek(JOB, key_of(job))) > _version(job))
 
     async def _finish_deletion(self, ctx: ReconcileContext, rt: ResourceType, obj: JsonObject) -> None:
         key = Key(self.namespace, obj["metadata"]["name"])
@@ -196,6 +204,19 @@ class KeystoneHarness:
 
 def _version(obj: JsonObject | None) -> int:
     return int(obj["metadata"]["resourceVersion"]) if obj else 0
+
+
+async def finish_job(client, job, exit_code, message=""):
+    meta, template = job["metadata"], job["spec"]["template"]
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": meta["name"], "uid": meta["uid"], "controller": True}
+    metadata = {**template["metadata"], "name": meta["uid"], "namespace": meta["namespace"], "ownerReferences": [owner]}
+    pod = await client.create(POD, {**template, "metadata": metadata})
+
+    state = {"terminated": {"exitCode": exit_code, "message": message}}
+    container = {"name": "trial", "state": state, "image": "x", "imageID": "x", "ready": False, "restartCount": 0}
+    status = {"phase": "Failed" if exit_code else "Succeeded", "containerStatuses": [container]}
+    await client.patch(POD, key_of(pod), {"status": status}, subresource="status")
+    await client.patch(JOB, key_of(job), {"status": finished_job_status(failed=bool(exit_code))}, subresource="status")
 
 
 def finished_job_status(*, failed: bool) -> JsonObject:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from moorage.core.health import Health, health_of
-from moorage.core.meta import JsonObject, Key, key_of, status_of
+from moorage.core.meta import JsonObject, Key, annotations_of, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.types.backend import FINALIZER, KIND, READY
@@ -24,6 +24,7 @@ from .decide import decide
 from .external.connection import BY_CREDENTIAL, CREDENTIAL_INDEX
 from .federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from .federation.status_details import BY_KEYSTONE
+from .ldap.trial import TRIAL_OF
 from .observe import observe, usability
 from .observe_conflicts import BY_DOMAIN, domain_of
 from .reference import external_id, keystone_id, keystone_key, keystone_type
@@ -95,6 +96,8 @@ def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
     for keystone in caches.list(KEYSTONE.resource, index=BY_ADMIN_SECRET, value=_own_name(secret)):
         yield from _ATTACHED(keystone, caches)
     namespace, name = key_of(secret)
+    if tested := annotations_of(secret).get(TRIAL_OF):
+        yield Key(namespace, tested)
     owners = {name.removesuffix(suffix) for suffix in (DOMAINS_SUFFIX, FEDERATION_SUFFIX)}
     clouds = [caches.get(EXTERNAL.resource, Key(namespace, owner)) for owner in owners]
     for keystone in (

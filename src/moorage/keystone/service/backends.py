@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from moorage.keystone.backend import conflicts
 from moorage.keystone.backend.conflicts import Claim
 from moorage.keystone.backend.holds.identity_gate import gate
+from moorage.keystone.backend.ldap.trial import DirectoryTrial
 from moorage.keystone.backend.precedence import NEW, precedence, serving_rank
 from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
@@ -33,6 +34,8 @@ class AttachedBackend:
     """Whether this is what the backend was last served with. It then wins every conflict with declared settings."""
     withheld: bool = False
     """Whether its first file waits for the directory to accept the bind."""
+    trial: DirectoryTrial | None = field(default=None, repr=False)
+    """The test of its declared LDAP settings, until they are mounted."""
 
     def __post_init__(self) -> None:
         """Substitute the accepted settings for an edit that changes IDs, so that no renderer can see it."""

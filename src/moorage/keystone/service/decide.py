@@ -33,7 +33,7 @@ from moorage.runtime.failures.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
 from moorage.runtime.projection import rolled_out
 
-from . import adoption, connections, invariants, old_pods
+from . import adoption, connections, directory_trials, invariants, old_pods
 from .federation import secrets as federation_secrets
 from .federation.projection import CONFIG_VOLUME, may_be_enabled
 from .keys import decide as key_rules
@@ -353,6 +353,7 @@ GROUPS: Final[Groups[KeystoneState, Plan]] = (
     (
         Rule("DatabaseReady", connections.database_tested, blocking=False),
         Rule("CacheReady", connections.cache_tested, blocking=False),
+        Rule("DirectoryTrial", directory_trials.tested, blocking=False),
         Rule("DatabaseReady", adoption.checked),
     ),
     (Rule("FernetKeysReady", key_rules.fernet_keys), Rule("CredentialKeysReady", key_rules.credential_keys)),

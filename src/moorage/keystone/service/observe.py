@@ -60,7 +60,7 @@ from moorage.runtime.failures.workload_failures import workload_failures
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
 
-from . import connections, metrics, old_pods
+from . import connections, directory_trials, metrics, old_pods
 from .backends import AttachedBackend
 from .checks import api_health, with_checks
 from .domains import data_of
@@ -264,6 +264,7 @@ async def _with_hold(
     ctx: ReconcileContext, item: AttachedBackend, candidate: rollout_gate.Candidate
 ) -> AttachedBackend:
     verdict = await rollout_gate.evaluate(ctx, candidate)
+    item = replace(item, trial=verdict.trial)
     kept = candidate.replaces
     if verdict.hold is None:
         return item
@@ -280,7 +281,7 @@ def _secret(ctx: ReconcileContext, namespace: str, name: str | None) -> JsonObje
 
 
 def _live(ctx: ReconcileContext, key: Key) -> dict[tuple[str, str], JsonObject]:
-    found = {}
+    found = dict(directory_trials.children(ctx, key))
     for kind, suffixes in _SUFFIXES:
         for suffix in suffixes:
             obj = ctx.cache.get(kind, Key(key.namespace, key.name + suffix))
@@ -420,6 +421,7 @@ INDICES: Final = (
     Index(KIND.resource, WITH_POLICY, _policy_of),
     Index(BACKEND.resource, BACKENDS_OF, _parent),
     Index(BACKEND.resource, BACKENDS_WITH, _backend_secrets),
+    directory_trials.INDEX,
 )
 WATCHES: Final = (
     Watch(SECRET, _by_secret),

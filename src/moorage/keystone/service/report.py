@@ -91,6 +91,7 @@ EVENTS: Final = (
 """All event reasons, for the generated reference."""
 _STEPS: Final = {
     "DBConnectionSecret": "SecretsReady", "FederationSecrets": "IdentityBackendsReady",
+    "DirectoryTrial": "IdentityBackendsReady",
     "SPMetadata": "IdentityBackendsReady", "SAMLWorkload": "DeploymentReady", "Config": "SecretsReady",
     "Prune": "SecretsReady", "FernetKeys": "FernetKeysReady", "CredentialKeys": "CredentialKeysReady",
     "NetworkPolicy": "NetworkPolicyReady", "Database": "DatabaseReady", "Deployment": "DeploymentReady",

@@ -15,7 +15,7 @@ import time
 from pathlib import Path
 
 UNREACHABLE = os.EX_TEMPFAIL
-DIGITS = {0: 0, UNREACHABLE: 2, os.EX_NOPERM: 3}
+DIGITS = {0: 0, UNREACHABLE: 2, os.EX_NOPERM: 3, os.EX_NOUSER: 4}
 """The digit of `trial.results.Outcome` for each exit code of the command. Any other code has 1."""
 ATTEMPTS = 3
 TIMEOUT = 40

@@ -23,8 +23,8 @@ _PLACEMENT: Final = ("node_selector", "tolerations", "affinity")
 class TrialCommand:
     """A command in the service's image that tests the values in its working directory.
 
-    It exits with 0 if they work, with 75 if the server is unreachable, with 77 if it refuses the credential, and
-    otherwise with 1. The last line of its standard error gives the cause.
+    It exits with 0 if they work, with 75 if the server is unreachable, with 77 if it refuses the credential, with 67
+    if something is missing there, and otherwise with 1. The last line of its standard error gives the cause.
 
     Args:
         pods: the settings of the service's pods, whose placement the Job shares.

@@ -20,10 +20,12 @@ class Outcome(IntEnum):
     FAILED = 1
     UNREACHABLE = 2
     CREDENTIAL_REFUSED = 3
+    INCOMPLETE = 4
+    """The server can be used, but something that was sought is missing."""
 
     @property
     def result(self) -> Result:
-        return Result.FAILED if self is Outcome.CREDENTIAL_REFUSED else Result[self.name]
+        return Result.FAILED if self in (Outcome.CREDENTIAL_REFUSED, Outcome.INCOMPLETE) else Result[self.name]
 
 
 class Results(NamedTuple):

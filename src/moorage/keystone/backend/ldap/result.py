@@ -172,4 +172,4 @@ def fields_of(probed: ProbeResult | None) -> tuple[str, ...]:
         return ("spec.ldap.bindCredentialsSecretRef",)
     if probed.reason == PAGE_SIZE_REFUSED:
         return ("spec.extraOptions[page_size]",)
-    return ("spec.ldap.users", "spec.ldap.groups") if probed.impact else ("spec.ldap",)
+    return ("spec.ldap.users", "spec.ldap.groups") if probed.impact else ("spec.ldap", "spec.extraOptions")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import NamedTuple
 
 from moorage.core.cluster_domain import is_cluster_local
 from moorage.core.digest import content_hash, json_digest
@@ -30,15 +31,18 @@ from moorage.keystone.types.backend import (
     Ldap,
 )
 from moorage.kube.resources import SECRETS
+from moorage.openstack.trial.results import Outcome
 from moorage.runtime.context import ReconcileContext
 from moorage.schema.status import stored_rejection
 
 from . import probing
+from . import trial as trials
 from .connection import addresses_of
 from .mounted import MountedConfig, mounted_config
 from .probe import PENDING, PROBE_AT
 from .result import Hold
 from .target import Target, adds_any, split_urls, target_of
+from .trial import DirectoryTrial, Report
 from .variant import ca_key, conf_key, credentials
 
 
@@ -51,6 +55,7 @@ class Candidate:
         replaces: the mounted configuration, if it differs and the rollout is not forced.
         is_first: its file is not mounted or published yet, and the rollout is not forced.
         settings: identifies only the LDAP settings and their Secrets, if they replace others.
+        trial: their test in a Job, if they replace those of a deployed Keystone.
     """
 
     backend: KeystoneIdentityBackend
@@ -59,6 +64,7 @@ class Candidate:
     replaces: MountedConfig | None
     is_first: bool = False
     settings: str = ""
+    trial: DirectoryTrial | None = None
 
     @property
     def is_change(self) -> bool:
@@ -77,6 +83,16 @@ class Verdict:
     rejection: DirectoryRejection | None
     hold: Hold | None
     mounted: ProbeResult | None = None
+    trial: DirectoryTrial | None = None
+
+
+class _Comparison(NamedTuple):
+    """The gate's inputs, and the fault of the declared settings."""
+
+    served: Result
+    declared: Result
+    cause: ProbeResult | None = None
+    is_rotation: bool = False
 
 
 def candidate_of(
@@ -95,9 +111,6 @@ def candidate_of(
         return ProbeResult("Unknown", "ProbeNotPossible", bind.message)
     if bind.password == STAND_IN:
         return ProbeResult("Unknown", "ProbeNotPossible", "the directory is not probed without the bind Secret")
-    if _is_inside_target(ctx, ldap):
-        why = f"spec.ldap.url names a Service on target cluster {ctx.cluster}, which the operator cannot reach"
-        return ProbeResult("Unknown", "ProbeNotPossible", why)
     ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
     target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
     annotations = backend.metadata.annotations or {}
@@ -112,7 +125,19 @@ def candidate_of(
         return Candidate(backend, target, revision, None, is_first=not mounted)
 
     settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
-    return Candidate(backend, target, revision, replaces, settings=settings)
+    candidate = Candidate(backend, target, revision, replaces, settings=settings)
+    return replace(candidate, trial=_trial_of(candidate, replaces, desired or project(backend, inputs)))
+
+
+def _trial_of(candidate: Candidate, mounted: MountedConfig, desired: Projection) -> DirectoryTrial | None:
+    """A renewal of the domain changes only a comment, which `mounted` already has."""
+    backend = candidate.backend
+    if backend.spec.keystone_ref.is_external or isinstance(desired, Fault) or desired.stands_in(mounted.files):
+        return None
+
+    new = trials.script_files(backend, desired.files, candidate.target)
+    served = trials.script_files(backend, mounted.files, _mounted_target(candidate, mounted))
+    return DirectoryTrial(backend, candidate.target, {"new": new, "served": served})
 
 
 def _is_inside_target(ctx: ReconcileContext, ldap: Ldap) -> bool:
@@ -128,6 +153,7 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
     mounted = candidate.replaces
     if mounted is None:
         ctx.probes.forget(subject, probing.MOUNTED)
+        ctx.probes.lockouts.forget(subject, trials.NAME)
         hold = _hold_first_file(candidate, result, rejection) if candidate.is_first else None
         return Verdict(result, _to_status(candidate, rejection), hold)
 
@@ -148,18 +174,46 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
         result, rejection = await _probe_declared(ctx, candidate)
         declared = _declared_result(candidate, mounted, result, rejection)
 
-    cause = result if adds_any(result.silent, mounted.ldap.url) else rejection or result
-    decision = decide(
-        _served_result(candidate, mounted, served, cause),
-        declared,
-        was_rejected=was_rejected,
-        is_rotation=_is_rotation(candidate, mounted, served, cause),
-    )
+    adds_silent_server = adds_any(result.silent, mounted.ldap.url)
+    cause = result if adds_silent_server else rejection or result
+    is_rotation = _is_rotation(candidate, mounted, served, cause)
+    found = _Comparison(_served_result(candidate, mounted, served, cause), declared, cause, is_rotation)
 
-    stored = _to_status(candidate, rejection)
+    # A Job would repeat a refused bind, and would never get to a silent standby.
+    trial = None
+    if candidate.trial and not cause.bind_refused and not adds_silent_server:
+        trial = trials.observed(ctx, candidate.trial, result, candidate.settings)
+        found = _with_report(found, trial.report, has_new_login=_has_new_login(candidate, mounted))
+        if refusal := trial.shared_refusal(ctx.now()):
+            found = _Comparison(Result.UNTESTABLE, Result.FAILED, refusal)
+
+    decision = decide(found.served, found.declared, was_rejected=was_rejected, is_rotation=found.is_rotation)
+    verdict = Verdict(result, _to_status(candidate, rejection), None, trial=trial)
     if decision is Decision.HOLD:
-        return Verdict(result, stored, Hold(candidate.revision, cause, settings=candidate.settings), served)
-    return Verdict(result, stored, Hold(candidate.revision) if decision is Decision.WAIT else None)
+        hold = Hold(candidate.revision, found.cause, settings=candidate.settings)
+        return replace(
+            verdict, hold=hold, mounted=await _probe_mounted(ctx, candidate, mounted) if found.cause else None
+        )
+    return replace(verdict, hold=Hold(candidate.revision)) if decision is Decision.WAIT else verdict
+
+
+def _with_report(probed: _Comparison, report: Report | None, *, has_new_login: bool) -> _Comparison:
+    """Keystone's driver outranks the operator's probe, whose messages are more precise where both find a fault."""
+    fault = probed.cause if probed.declared is Result.FAILED else None
+    if report is None:
+        return _Comparison(Result.PENDING, Result.PENDING, None if probed.declared is Result.PASSED else probed.cause)
+
+    if report.passed:
+        # The Job sees neither undeclared groups, nor that the enabled users are the wrong ones.
+        is_unseen = fault is not None and fault.impact is Impact.NO_GROUPS and fault.reason != "ReferralsFollowed"
+        return probed if is_unseen or probed.declared is Result.PENDING else _Comparison(Result.PASSED, Result.PASSED)
+
+    serves_users = report.served in (Outcome.PASSED, Outcome.INCOMPLETE)
+    is_rotation = has_new_login and report.declared is report.served is Outcome.CREDENTIAL_REFUSED
+    cause = fault if fault and (fault.impact or report.declared is Outcome.UNREACHABLE) else report.cause
+    if cause.impact and not serves_users:  # only the probe can tell which settings are more broken
+        return probed
+    return _Comparison(Result.PASSED if serves_users else Result.FAILED, Result.FAILED, cause, is_rotation)
 
 
 def _declared_result(
@@ -201,9 +255,12 @@ def _served_result(
 
 
 def _is_rotation(candidate: Candidate, mounted: MountedConfig, served: ProbeResult | None, cause: ProbeResult) -> bool:
+    return _has_new_login(candidate, mounted) and cause.bind_refused and served is not None and served.bind_refused
+
+
+def _has_new_login(candidate: Candidate, mounted: MountedConfig) -> bool:
     old = _mounted_target(candidate, mounted)
-    has_new_login = (old.user, old.password) != (candidate.target.user, candidate.target.password)
-    return has_new_login and cause.bind_refused and served is not None and served.bind_refused
+    return (old.user, old.password) != (candidate.target.user, candidate.target.password)
 
 
 def _connection_of(target: Target) -> tuple[object, ...]:
@@ -249,6 +306,10 @@ def _only_lacks_members(rejection: ProbeResult) -> bool:
 async def _probe_declared(ctx: ReconcileContext, candidate: Candidate) -> tuple[ProbeResult, ProbeResult | None]:
     """Return the latest result, and the directory's last rejection, which outlasts an outage."""
     backend = candidate.backend
+    if backend.spec.ldap and _is_inside_target(ctx, backend.spec.ldap):
+        why = f"spec.ldap.url names a Service on target cluster {ctx.cluster}, which the operator cannot reach"
+        return ProbeResult("Unknown", "ProbeNotPossible", why), None
+
     result = await probing.result_of(
         ctx, backend, probing.DECLARED, candidate.target, candidate.revision, is_change=candidate.is_change
     )

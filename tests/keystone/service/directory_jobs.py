@@ -1,0 +1,38 @@
+"""Simulate the Job that tests an LDAP edit. Unless a test replaces `outcome_of`, it sees what the operator sees."""
+
+import asyncio
+
+from moorage.core.meta import key_of
+from moorage.core.secret_data import secret_data
+from moorage.keystone.backend.ldap import probe
+from moorage.keystone.backend.ldap.mounted import mounted_config
+from moorage.keystone.backend.ldap.result import Impact
+from moorage.keystone.backend.ldap.target import target_of
+from moorage.kube.resources import SECRETS
+from moorage.openstack.trial.results import Outcome, Results
+
+
+def is_directory_trial(job):
+    return "new.domain.conf" in str(job["spec"]["template"]["spec"].get("volumes"))
+
+
+def outcome_of(target):
+    probed = probe.probe(target)
+    if probed.bind_refused:
+        return Outcome.CREDENTIAL_REFUSED
+    if probed.is_not_connected or probed.status == "Unknown":
+        return Outcome.UNREACHABLE
+    return Outcome.FAILED if probed.impact >= Impact.NO_USERS or probed.may_fail_logins else Outcome.PASSED
+
+
+async def exit_code_of(client, job):
+    data = secret_data(await client.get(SECRETS, key_of(job)))
+
+    async def outcome(role):
+        files = {"keystone.any.conf": data[f"{role}.domain.conf"]}
+        config = mounted_config("any", files, files)
+        target = target_of(config.ldap, config.extra, config.credentials, data.get(f"{role}.ca.pem"))
+        return await asyncio.to_thread(outcome_of, target)
+
+    declared = await outcome("new")
+    return 0 if declared is Outcome.PASSED else Results(declared, await outcome("served")).exit_code
