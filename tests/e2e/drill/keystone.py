@@ -144,17 +144,17 @@ class KeystoneSite(Site):
         return True
 
     def restart_pods(self):
-        old = {key_of(pod) for pod in self._pods()}
+        old = {key_of(pod) for pod in self.pods()}
         self.call(lambda api: asyncio.gather(*(api.client.delete(PODS, key) for key in old)))
 
         def replaced():
-            pods = self._pods()
+            pods = self.pods()
             ready = all(pod_condition(pod, "Ready").get("status") == "True" for pod in pods)
             return pods and ready and old.isdisjoint(map(key_of, pods))
 
         poll(replaced, what="new Keystone pods", limit=120, interval=0.5)
 
-    def _pods(self):
+    def pods(self):
         return self.call(
             lambda api: api.client.list(PODS, api.namespace, labels="app.kubernetes.io/component=api")
         ).items

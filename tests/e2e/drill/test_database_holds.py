@@ -24,8 +24,12 @@ def deployed(tmp_path_factory):
 @pytest.fixture
 def site(deployed):
     until_working(deployed)
-    deployed.database.sql(f"FLUSH PRIVILEGES; SET GLOBAL max_password_errors = {MAX_ERRORS}")
+    enable_lockouts(deployed)
     return deployed
+
+
+def enable_lockouts(site):
+    site.database.sql(f"FLUSH PRIVILEGES; SET GLOBAL max_password_errors = {MAX_ERRORS}")
 
 
 def moorage(site, command, *options):
@@ -97,8 +101,14 @@ def test_rotated_password_reaches_the_pods_of_a_locked_account(site, first):
     declare()
     until(lambda: served_password(site) == site.database.password, "the new password is in effect")
 
-    site.database.sql("FLUSH PRIVILEGES")
+    # After a mere unlock, any three requests to the old pods would lock the account again.
+    site.database.sql("SET GLOBAL max_password_errors = DEFAULT")
     until_working(site)
+    until(lambda: len(site.pods()) == 1, "the old pod has stopped")
+
+    enable_lockouts(site)
+    assert site.users_succeed()
+    assert not site.database.is_blocked()
 
 
 def test_wrong_cache_and_endpoint_are_both_listed(site):
