@@ -14,7 +14,7 @@ from moorage.app.wait.obstacles import HOLD_SECONDS, hold_grace
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
 from moorage.keystone.backend.adoption.preview import deletion_effects
-from moorage.keystone.backend.state import Impact, ProbeResult
+from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
 
 KINDS = ("Keystone", "API", "Files")

@@ -7,6 +7,7 @@ import socket
 import subprocess
 from dataclasses import dataclass
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 from tests.e2e.example import NO_SCHEDULED_WORK
@@ -32,6 +33,7 @@ from tests.runtime.conftest import find
 from tests.waiting import until
 
 from moorage.core import cluster_domain
+from moorage.core.health import Check, Result
 from moorage.core.meta import Key, key_of
 from moorage.keystone.backend import CONTROLLER as BACKEND_CONTROLLER
 from moorage.keystone.backend.ldap.result import Impact, ProbeResult
@@ -183,8 +185,12 @@ async def test_a_role_without_watch_is_reported_and_nothing_is_created(env):
     assert env.target.writes == 0
 
 
-async def test_a_missing_service_is_not_taken_for_a_missing_domain(env):
+async def test_a_missing_service_is_not_taken_for_a_missing_domain(env, monkeypatch):
     await env.attach(deletionPolicy="Delete")
+
+    # The backend's request comes before the Keystone's health check notices.
+    healthy = Check("HealthCheck", Result.PASSED, "APIHealthy")
+    monkeypatch.setattr("moorage.keystone.service.checks.check_health", AsyncMock(return_value=healthy))
     env.target.upstreams.clear()
     await env.home.delete(BACKEND.resource, LDAP)
     await env.reaches(BACKEND, LDAP, "Ready", "False/DomainDeleteFailed", "API server answered 404")
@@ -234,7 +240,7 @@ async def test_mounted_directory_inside_the_target_is_not_probed_for_comparison(
         probed.update(target.urls)
         return ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
 
-    monkeypatch.setattr("moorage.keystone.backend.ldap.probing.result_of", refuse)
+    monkeypatch.setattr("moorage.keystone.backend.directory.probing.result_of", refuse)
     await register(env.home, kubeconfig=env.target.kubeconfig)
     inside = backend(LDAP.name, "corp")
     inside["spec"]["ldap"]["url"] = "ldap://localhost:1"

@@ -8,12 +8,12 @@ from dataclasses import dataclass, field
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend.adoption.policy import may_adopt
-from moorage.keystone.backend.federation import remote_id_variables
-from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX, federated, provider_name
+from moorage.keystone.backend.assignments import assignments_of
 from moorage.keystone.backend.ldap.api_config import api_config
 from moorage.keystone.backend.ldap.variant import conf_key, validated_section
 from moorage.keystone.backend.reference import is_external, keystone_key, keystone_type
-from moorage.keystone.backend.roles.desired import assignments_of
+from moorage.keystone.backend.sign_on import remote_id_variables
+from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX, federated, provider_name
 from moorage.keystone.external import web_server
 from moorage.keystone.external.manifests import passphrase_of
 from moorage.keystone.external.web_server import WebServer

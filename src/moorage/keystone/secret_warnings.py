@@ -15,7 +15,7 @@ from moorage.core.secret_data import as_stored, secret_bytes
 from moorage.render.apache import is_command
 
 from .backend.ca_bundles import UnusableBundle, certificates
-from .backend.federation.sidecar import PASSPHRASE_SUFFIX
+from .backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from .types.backend import KIND, KeystoneIdentityBackend
 
 _KEY: Final = "ca.crt"

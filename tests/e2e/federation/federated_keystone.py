@@ -20,7 +20,7 @@ from tests.e2e.federation.raw_http import exchange
 from tests.fakes.idp import Client, FakeIdp, Realm, User
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.federation.sidecar import base_of
+from moorage.keystone.backend.sign_on.sidecar import base_of
 from moorage.keystone.service.federation.claims_page import login_link
 from moorage.keystone.types.federation import Oidc, Saml
 

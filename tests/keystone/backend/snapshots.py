@@ -4,24 +4,20 @@ from __future__ import annotations
 
 import copy
 from dataclasses import asdict
+from functools import partial
 from typing import Any
 
 from tests.keystone.backend.manifests import VALID, with_defaults
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.holds.causes import Holding
-from moorage.keystone.backend.ldap.result import Hold
+from moorage.keystone.backend.causes import Holding
+from moorage.keystone.backend.delivery import Delivery, Mount
+from moorage.keystone.backend.directory.state import DirectoryState
+from moorage.keystone.backend.federation.state import FederationState
+from moorage.keystone.backend.ldap.result import Hold, ProbeResult
+from moorage.keystone.backend.plan import Failure, UpdateDomain
 from moorage.keystone.backend.render import Fault, Projected
-from moorage.keystone.backend.roles.state import Roles
-from moorage.keystone.backend.state import (
-    BackendState,
-    Failure,
-    KeystoneFacts,
-    Lookup,
-    Mount,
-    ProbeResult,
-    UpdateDomain,
-)
+from moorage.keystone.backend.state import BackendState, KeystoneFacts, Lookup
 from moorage.keystone.types.backend import FINALIZER, KIND
 from moorage.openstack.identity.client import Domain
 from moorage.runtime.rules import Unknown
@@ -68,7 +64,18 @@ def snapshot(case: JsonObject) -> BackendState:
     fault = case.get("fault")
     obj = backend_of(case)
     backend = KIND.parse(obj)
-    return BackendState(
+
+    if "type" in case:
+        source = partial(
+            FederationState,
+            objects=objects_of(case, obj),
+            roles=federated_snapshots.roles_of(case, obj),
+            details=federated_snapshots.details_of(case),
+        )
+    else:
+        source = partial(DirectoryState, directory=ProbeResult(**case["directory"]) if "directory" in case else None)
+
+    return source(
         declared=backend,
         served=backend,
         keystone=None if keystone is None else KeystoneFacts(**{**KEYSTONE, **keystone}),
@@ -76,10 +83,7 @@ def snapshot(case: JsonObject) -> BackendState:
         mount=Mount(**{**MOUNT, **case.get("mount", {})}),
         admin_fault=case.get("adminFault", ""),
         lookup=_lookup(case.get("lookup", {"own": {}, "named": {}})),
-        objects=objects_of(case, obj) if "type" in case else None,
-        roles=federated_snapshots.roles_of(case, obj) if "type" in case else Roles(),
-        details=federated_snapshots.details_of(case),
-        directory=ProbeResult(**case["directory"]) if "directory" in case else None,
+        delivery=Delivery.MOUNTED,
         held=Hold(case["held"], ProbeResult(**case["directory"])).change() if "held" in case else None,
         deletion_age=case.get("leaving", 0.0),
         events=tuple(Event(**item) for item in case.get("happened", ())),

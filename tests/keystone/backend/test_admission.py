@@ -14,10 +14,10 @@ from tests.keystone.backend.manifests import VALID, bind_inputs, with_defaults, 
 from tests.keystone.plan import clouds
 
 from moorage.keystone.backend.admission import ADMISSION, default
-from moorage.keystone.backend.federation.admission import check_provider_name
 from moorage.keystone.backend.ldap.options import KNOWN, WRITABLE
 from moorage.keystone.backend.ldap.variant import OPTIONS, OWNED, denial
 from moorage.keystone.backend.render import Fault, Projected, project
+from moorage.keystone.backend.sign_on.admission import check_provider_name
 from moorage.keystone.types.backend import KIND
 from moorage.schema import Verdict
 from moorage.schema.fielderror import FieldError

@@ -12,7 +12,7 @@ from tests.keystone.backend.waiting import reconcile_and_get
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend import CONTROLLER
-from moorage.keystone.backend.state import DeleteDomain, DisableDomain
+from moorage.keystone.backend.plan import DeleteDomain, DisableDomain
 from moorage.runtime.spec import Event, Finalized
 
 from .harness import BACKENDS, KEY, Harness, conditions, harness

@@ -14,6 +14,8 @@ from tests.keystone.backend.federated_steps import attached, condition_message, 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done
 from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.caches import shared_cache
+from moorage.keystone.backend.federation.lookup_cache import ObjectCache
 from moorage.keystone.backend.state import domain_id_of
 from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -208,9 +210,8 @@ async def test_common_role_is_listed_only_once(env: Harness, lost: str, monkeypa
 
 
 def _forget_cached_objects(ctx: Any) -> None:
-    from moorage.keystone.backend.caches import caches_of
 
-    caches_of(ctx).objects.forget(KEY)
+    shared_cache(ctx, ObjectCache).forget(KEY)
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ FAILING = Health(Verdict.FAILING, "Refused", "logins fail")
 
 
 def failures(state):
-    return [check.reason for check in checks_of(state) if check.fails]
+    return [check.reason for check in checks_of(state, ()) if check.fails]
 
 
 @pytest.mark.parametrize(
@@ -36,7 +36,7 @@ def test_refused_administrator_leaves_the_backends_unknown(reason):
     state = replace(snapshot({}), keystone_health=replace(FAILING, reason=reason))
 
     assert failures(state) == []
-    assert checks_of(state)[0].reason == "KeystoneNotAsked"
+    assert checks_of(state, ())[0].reason == "KeystoneNotAsked"
 
 
 def test_keystone_failure_and_recovery_enqueue():

@@ -18,8 +18,8 @@ from tests.real.certificates import Authority
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
-from moorage.keystone.backend.federation.metadata import forget, lookup
-from moorage.keystone.backend.federation.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
+from moorage.keystone.backend.provider.metadata import forget, lookup
+from moorage.keystone.backend.provider.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
 from moorage.keystone.backend.render_inputs import Document, Fault
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE

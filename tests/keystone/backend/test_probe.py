@@ -21,12 +21,12 @@ from tests.real.ports import free_port
 
 from moorage.core.health import PROBE_AT
 from moorage.core.secret import SecretText
+from moorage.keystone.backend.directory import probing
 from moorage.keystone.backend.ldap import probe as directory
-from moorage.keystone.backend.ldap import probing
 from moorage.keystone.backend.ldap.probe import probe, refused
+from moorage.keystone.backend.ldap.result import ProbeResult as Found
 from moorage.keystone.backend.ldap.target import Target, target_of
 from moorage.keystone.backend.ldap.variant import BindCredentials
-from moorage.keystone.backend.state import ProbeResult as Found
 from moorage.keystone.types.backend import KIND
 from moorage.runtime.context import ReconcileContext
 

@@ -17,7 +17,7 @@ from tests.real.directory import Directory, corp
 from moorage.core.secret import SecretText
 from moorage.keystone.backend.ldap.probe import probe
 from moorage.keystone.backend.ldap.probe_errors import describe_error
-from moorage.keystone.backend.state import ProbeResult as Found
+from moorage.keystone.backend.ldap.result import ProbeResult as Found
 
 PYTHON_ERROR_TEXT = re.compile(r"Error|_ssl|\[SSL|\('|Errno|cadata|wrapping")
 """Fragments of Python exceptions, which users should never see."""

@@ -17,7 +17,7 @@ from moorage.http.ssrf import FetchFailed
 from moorage.keystone.backend.federation.endpoints import BASIC, POST, Endpoint, Role, oidc_endpoints
 from moorage.keystone.backend.federation.observe_provider import obstacle_of
 from moorage.keystone.backend.federation.probe import probe
-from moorage.keystone.backend.federation.served import ServedFiles
+from moorage.keystone.backend.provider.served import ServedFiles
 from moorage.keystone.types.federation import Oidc
 
 BAD_CODE = (400, {"error": "invalid_grant"})

@@ -4,7 +4,7 @@ import pytest
 from tests.keystone.external.stub_cloud import USER
 
 from moorage.keystone.backend.ldap.probe import PENDING
-from moorage.keystone.backend.state import ProbeResult
+from moorage.keystone.backend.ldap.result import ProbeResult
 from moorage.keystone.types.backend import FORCE_ROLLOUT
 
 GOOD = "ldap://directory.test"

@@ -134,7 +134,7 @@ async def test_stand_ins_change_nothing_and_are_never_sent(env, monkeypatch, clu
 
     monkeypatch.setattr("moorage.keystone.backend.federation.observe_provider.probe", probe)
     monkeypatch.setattr(
-        "moorage.keystone.backend.ldap.probing.result_of", lambda *_, **__: pytest.fail("the directory was probed")
+        "moorage.keystone.backend.directory.probing.result_of", lambda *_, **__: pytest.fail("the directory was probed")
     )
 
     same = await env.plan([keystone, ldap(), provider], cluster=cluster, complete=without("bind", "client"))

@@ -3,7 +3,7 @@
 import pytest
 
 from moorage.keystone.backend.ldap import probe
-from moorage.keystone.backend.state import ProbeResult
+from moorage.keystone.backend.ldap.result import ProbeResult
 
 
 @pytest.fixture(autouse=True)

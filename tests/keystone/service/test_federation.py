@@ -24,7 +24,9 @@ from tests.keystone.service.attached_backends import (
 )
 from tests.real.certificates import Authority
 
-from moorage.keystone.backend.federation.sidecar import (
+from moorage.keystone.backend.precedence import precedence
+from moorage.keystone.backend.render_inputs import Document, Fault
+from moorage.keystone.backend.sign_on.sidecar import (
     REDIRECT_PATH,
     auth_path,
     base_of,
@@ -33,8 +35,6 @@ from moorage.keystone.backend.federation.sidecar import (
     spellings,
     websso_path,
 )
-from moorage.keystone.backend.precedence import precedence
-from moorage.keystone.backend.render_inputs import Document, Fault
 from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.conf import FederationConfig, trusted_dashboard
 from moorage.keystone.service.domains import MAX_SECRET_BYTES

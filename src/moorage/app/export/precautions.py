@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from moorage.cinder.export import CephFiles, VolumeBackend
-from moorage.keystone.backend.federation.sidecar import REDIRECT_PATH, global_websso_path
+from moorage.keystone.backend.sign_on.sidecar import REDIRECT_PATH, global_websso_path
 from moorage.keystone.export import Identity
 
 from . import oidc_conflicts

@@ -11,9 +11,9 @@ from moorage.core.redaction import HIDDEN
 from moorage.keystone.backend import effects
 from moorage.keystone.backend.adoption.policy import is_released
 from moorage.keystone.backend.effects import Effect
-from moorage.keystone.backend.federation.sidecar import provider_name
 from moorage.keystone.backend.ldap.stored import effective_options
 from moorage.keystone.backend.ldap.variant import conf_key
+from moorage.keystone.backend.sign_on.sidecar import provider_name
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import KIND as EXTERNAL

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
-from moorage.keystone.backend.federation.served import is_published, published_files
-from moorage.keystone.backend.federation.sidecar import federated
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
-from moorage.keystone.backend.holds.previous import client_secret_of
 from moorage.keystone.backend.ldap.variant import conf_key, validated_section
+from moorage.keystone.backend.previous import client_secret_of
+from moorage.keystone.backend.provider.served import is_published, published_files
 from moorage.keystone.backend.render_inputs import STAND_IN, RenderInputs
+from moorage.keystone.backend.sign_on.sidecar import federated
 from moorage.keystone.backend.variant import Skip
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone

@@ -19,7 +19,7 @@ from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
-from moorage.keystone.backend.external.trial import TRIAL_PREFIX
+from moorage.keystone.backend.directory.config.trial import TRIAL_PREFIX
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import Conflict, IdentityError, NotFound
 

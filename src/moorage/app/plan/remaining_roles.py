@@ -9,7 +9,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend.effects import Effect, of_rules
 from moorage.keystone.backend.federation.observe_users import project_roles_of_users
 from moorage.keystone.backend.federation.ownership import desired_and_observed
-from moorage.keystone.backend.state import BackendState
+from moorage.keystone.backend.federation.state import FederationState
 from moorage.keystone.mapping.direct_roles import DirectRole, possible_sources
 from moorage.keystone.mapping.rules import revokes_roles, sets_projects, with_project_domains
 from moorage.openstack.identity.client import Identity
@@ -40,9 +40,10 @@ class RemainingRole(NamedTuple):
         }
 
 
-async def remaining_roles(before: BackendState, after: BackendState, identity: Identity) -> list[RemainingRole]:
+async def remaining_roles(before: FederationState, after: FederationState, identity: Identity) -> list[RemainingRole]:
     """Compare a backend's states around the planned writes. Raises IdentityError if a read fails."""
-    if (pair := desired_and_observed(before)) is None or (desired := after.desired_objects) is None:
+    desired = after.desired_objects
+    if (pair := desired_and_observed(before)) is None:
         return []
 
     objects = pair[1]

@@ -14,24 +14,27 @@ from moorage.app.triggers import held_change
 from moorage.core.addresses import Network
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import ExternalError, RefusedError
+from moorage.core.health import Result
 from moorage.core.meta import JsonObject, Key, Ref, key_of, status_of
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.http.sessions import Sessions
 from moorage.keystone import backend, external
-from moorage.keystone.backend.adoption.hand_edits import bypassed_edit
+from moorage.keystone.backend import causes
 from moorage.keystone.backend.adoption.policy import reclaims
+from moorage.keystone.backend.decide import AnyState
 from moorage.keystone.backend.decide_deletion import CREATE_GRACE_SECONDS
-from moorage.keystone.backend.external.state import IGNORED, UserLookup
-from moorage.keystone.backend.federation.sidecar import provider_name
-from moorage.keystone.backend.holds import causes
-from moorage.keystone.backend.holds.mapping_gate import missing_objects
+from moorage.keystone.backend.directory.config.state import IGNORED, UserLookup
+from moorage.keystone.backend.directory.observe_roles import with_directory_roles
+from moorage.keystone.backend.directory.state import DirectoryState
+from moorage.keystone.backend.federation.hand_edits import bypassed_edit
+from moorage.keystone.backend.federation.mapping_gate import missing_objects
+from moorage.keystone.backend.federation.state import FederationState
 from moorage.keystone.backend.ldap.probe import PENDING
 from moorage.keystone.backend.markers import owner_of
 from moorage.keystone.backend.observe import observe
 from moorage.keystone.backend.render_inputs import Fault
-from moorage.keystone.backend.roles.observe_directory import with_directory_roles
-from moorage.keystone.backend.state import BackendState
+from moorage.keystone.backend.sign_on.sidecar import provider_name
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.client import Identity, IdentityError, Login, Tokens
 from moorage.runtime.context import ReconcileContext
@@ -139,8 +142,8 @@ class _Simulation:
         self._cloud = cloud
         self._files = files
         self._is_pending = False
-        self._first_states: dict[Key, BackendState] = {}
-        self._last_states: dict[Key, BackendState] = {}
+        self._first_states: dict[Key, FederationState] = {}
+        self._last_states: dict[Key, AnyState] = {}
 
         objects = (resources.keystone, *resources.backends, *resources.secrets)
         self._store = Store((external.CONTROLLER, backend.CONTROLLER), objects)
@@ -172,15 +175,18 @@ class _Simulation:
 
     def mapping_warnings(self) -> Iterator[str]:
         for key, state in self._last_states.items():
-            warnings = () if state.terminating else (bypassed_edit(state), *missing_objects(state))
-            yield from (f"{key}: {warning}" for warning in warnings if warning)
+            if isinstance(state, FederationState) and not state.terminating:
+                warnings = (bypassed_edit(state), *missing_objects(state))
+                yield from (f"{key}: {warning}" for warning in warnings if warning)
 
     async def remaining_roles(self) -> tuple[list[RemainingRole], list[Gap]]:
         remaining = []
         unread = []
         for key, before in self._first_states.items():
+            after = self._last_states[key]
+            assert isinstance(after, FederationState), "a backend's type is immutable"
             try:
-                remaining += await remaining_roles(before, self._last_states[key], _identity_of(self._cloud))
+                remaining += await remaining_roles(before, after, _identity_of(self._cloud))
             except IdentityError as error:
                 unread.append(Gap("failed", f"the roles that users of {key} keep", error.why))
 
@@ -214,23 +220,23 @@ class _Simulation:
         domain = self._last_states[key].domain_name
         self.changes.append(describe(key, write, self._cloud, domain=domain, held=held))
 
-    async def _observe(self, ctx: ReconcileContext, key: Key) -> BackendState | None:
+    async def _observe(self, ctx: ReconcileContext, key: Key) -> AnyState | None:
         state = await observe(ctx, key, monitors=False)
         if state is None:
             return None
 
         self._last_states[key] = state
-        if state.objects is not None and not state.terminating:
-            self._first_states.setdefault(key, state)
-
         if is_pending(state):
             self._is_pending = True
 
-        if key in self._resources.stand_ins:
-            state = with_same_user_ids(state)
-        return _after_manual_steps(await self._with_installed_file(ctx, state))
+        if isinstance(state, DirectoryState):
+            state = with_same_user_ids(state) if key in self._resources.stand_ins else state
+            state = await self._with_installed_file(ctx, state)
+        elif state.objects is not None and not state.terminating:
+            self._first_states.setdefault(key, state)
+        return _after_manual_steps(state)
 
-    async def _with_installed_file(self, ctx: ReconcileContext, state: BackendState) -> BackendState:
+    async def _with_installed_file(self, ctx: ReconcileContext, state: DirectoryState) -> DirectoryState:
         """Assume that a missing domain file gets installed, so that the roles which wait for it are listed too."""
         directory = state.external
         if directory is None or directory.lookup != UserLookup(IGNORED) or not state.served.spec.groups:
@@ -242,19 +248,25 @@ class _Simulation:
         return await with_directory_roles(ctx, replace(state, external=replace(directory, lookup=UserLookup("Found"))))
 
 
-def is_pending(state: BackendState) -> bool:
+def is_pending(state: AnyState) -> bool:
     """Whether the backend waits for a probe or a fetch, which ends without anyone's action."""
     if state.terminating:
         return False
 
+    if isinstance(state, DirectoryState):
+        awaits_probe = state.directory == PENDING
+    else:
+        awaits_probe = any(check.result is Result.PENDING for check in state.provider)
+
     awaits_input = isinstance(state.desired, Fault) and state.desired.pending
-    return state.directory == PENDING or awaits_input or bool(state.held_for(*causes.PENDING))
+    return awaits_probe or awaits_input or bool(state.held_for(*causes.PENDING))
 
 
-def _after_manual_steps(state: BackendState) -> BackendState:
+def _after_manual_steps(state: AnyState) -> AnyState:
     """Assume that the cloud's owner has installed or removed the files, so that the later writes are listed too."""
-    if not state.terminating:
-        return replace(state, web_server_fault="")
+    if isinstance(state, FederationState):
+        state = replace(state, web_server_fault="")
+    elif state.terminating and state.external:
+        state = replace(state, external=replace(state.external, lookup=UserLookup(IGNORED)))
 
-    directory = replace(state.external, lookup=UserLookup(IGNORED)) if state.external else None
-    return replace(state, external=directory, deletion_age=CREATE_GRACE_SECONDS)
+    return replace(state, deletion_age=CREATE_GRACE_SECONDS) if state.terminating else state

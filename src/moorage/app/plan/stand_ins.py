@@ -9,9 +9,9 @@ from datetime import UTC, datetime
 
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret_data import as_stored
+from moorage.keystone.backend.directory.state import DirectoryState
 from moorage.keystone.backend.render_inputs import STAND_IN
 from moorage.keystone.backend.saml.variant import pair_secret
-from moorage.keystone.backend.state import BackendState
 from moorage.keystone.key_pair import CERTIFICATE, KEY, generate_pair
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
@@ -51,7 +51,7 @@ async def with_stored_bind_users(resources: Resources, identity: Identity) -> Re
     return replace(resources, secrets=list(secrets.values()))
 
 
-def with_same_user_ids(state: BackendState) -> BackendState:
+def with_same_user_ids(state: DirectoryState) -> DirectoryState:
     """Only a bind can show that an adopted domain's first file keeps its user IDs, so assume that it does."""
     if state.directory is None or state.external is None:
         return state

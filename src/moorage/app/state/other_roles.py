@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.roles.desired import assignments_of
+from moorage.keystone.backend.assignments import assignments_of
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.openstack.identity.errors import IdentityError, NotFound
 from moorage.openstack.identity.requests import quoted

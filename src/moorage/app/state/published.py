@@ -28,10 +28,10 @@ from moorage.http.client import Calls
 from moorage.http.sessions import Sessions
 from moorage.keystone import backend, external
 from moorage.keystone.backend.adoption import released_files
-from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 from moorage.keystone.backend.observe_files import read_inputs
 from moorage.keystone.backend.render_inputs import Fault
+from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.external.web_server import INDEX_FILE
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.kube.resources import SECRETS

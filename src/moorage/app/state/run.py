@@ -12,13 +12,12 @@ from moorage.app.plan.simulation import MAX_ROUNDS, PENDING_POLL, is_pending
 from moorage.app.plan.store import Store
 from moorage.core.addresses import Network
 from moorage.core.errors import ExternalError
-from moorage.core.health import Result
 from moorage.core.meta import Key, key_of
 from moorage.http.client import Calls
 from moorage.http.sessions import Sessions
 from moorage.keystone import backend, external
+from moorage.keystone.backend.decide import AnyState
 from moorage.keystone.backend.observe import observe
-from moorage.keystone.backend.state import BackendState
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.probes import Prober
@@ -38,9 +37,9 @@ async def converge(
     """Reconcile the ExternalKeystone, and the backends with these keys."""
     pending: set[Key] = set()
 
-    async def observe_backend(ctx: ReconcileContext, key: Key) -> BackendState | None:
+    async def observe_backend(ctx: ReconcileContext, key: Key) -> AnyState | None:
         state = await observe(ctx, key)
-        if state and (is_pending(state) or any(check.result is Result.PENDING for check in state.provider)):
+        if state and is_pending(state):
             pending.add(key)
         return state
 

@@ -16,8 +16,8 @@ from moorage.core.addresses import Network
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of
 from moorage.keystone.backend.adoption.policy import on_delete
-from moorage.keystone.backend.external.state import IGNORED
-from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
+from moorage.keystone.backend.directory.config.state import IGNORED
+from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.types.backend import CONFIG_PROJECTED
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL

@@ -9,7 +9,7 @@ from moorage.core.edits import HeldChange, held_change_of, is_forced
 from moorage.core.errors import RefusedError, TransportError
 from moorage.core.meta import JsonObject, status_of, text_at
 from moorage.core.reconcile_request import is_unacknowledged
-from moorage.keystone.backend.holds import causes
+from moorage.keystone.backend import causes
 from moorage.kube.client import Client
 from moorage.kube.resources import PODS
 

@@ -1,4 +1,8 @@
-"""The KeystoneIdentityBackend kind: an LDAP, OIDC or SAML identity source of a Keystone."""
+"""The KeystoneIdentityBackend kind: an LDAP, OIDC or SAML identity source of a Keystone.
+
+`observe` chooses a backend's source of users, `directory` or `federation`, and the `Delivery` of its settings. Each
+source has its own state and its own four phases, which are built from the modules that both share.
+"""
 
 from functools import partial
 from typing import TYPE_CHECKING

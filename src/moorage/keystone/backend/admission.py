@@ -30,9 +30,7 @@ from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdic
 
 from . import advisories, conflicts
 from .edits import risky_edits
-from .federation import claim_names, mapping_validation, native_claims
-from .federation import sidecar as federation
-from .federation.admission import fits_idp_name
+from .federation import mapping_validation
 from .field_checks import control_characters
 from .holds import identity_gate
 from .ldap import external as external_ldap
@@ -42,6 +40,9 @@ from .oidc import variant as oidc
 from .reference import keystone_type
 from .roles.admission import check_directory_groups
 from .saml import variant as saml
+from .sign_on import claim_names, native_claims
+from .sign_on import sidecar as federation
+from .sign_on.admission import fits_idp_name
 
 _UIDS: Final = re.compile(r"[0-9a-f-]{32,36}(,[0-9a-f-]{32,36})*")
 _LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})

@@ -9,27 +9,23 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
 from .adoption.succession import initial_tags, with_claimed_domain
-from .caches import caches_of
-from .external import apply as apply_external
-from .external.state import ConfigPlan
+from .caches import shared_cache
+from .decide import AnyState
+from .directory import apply as apply_directory
+from .directory.state import DirectoryState
 from .federation import apply as apply_federation
+from .federation.lookup_cache import ObjectCache
+from .federation.state import FederationState
 from .observe import recheck_deletion
+from .plan import CreateDomain, DeleteDomain, DisableDomain, Failure, Plan, TagDomain, UpdateDomain
 from .roles import apply as apply_roles
+from .roles.lookup import NameCache
 from .roles.state import RolePlan
-from .state import (
-    BackendState,
-    CreateDomain,
-    DeleteDomain,
-    DisableDomain,
-    Failure,
-    Lookup,
-    Plan,
-    TagDomain,
-    UpdateDomain,
-)
+from .sign_on.objects import ObjectPlan
+from .state import Lookup
 
 
-async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:
+async def apply(ctx: ReconcileContext, state: AnyState, plan: Plan) -> AnyState:
     """Apply one plan. Before disabling or deleting a domain, confirm that the deletion is still requested."""
     assert state.identity is not None, "decide plans nothing without a client"
     if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await recheck_deletion(ctx, state)):
@@ -39,14 +35,14 @@ async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> Backe
         done = await _perform(ctx, state, state.identity, plan)
     except IdentityError as error:
         done = replace(state, failure=Failure(plan, str(error), refused=error.status == 400))
-    caches = caches_of(ctx)
-    caches.objects.note(done)
+    if isinstance(done, FederationState):
+        shared_cache(ctx, ObjectCache).note(done)
     if done.failure is not None:
-        caches.names.forget(state.identity.url)
+        shared_cache(ctx, NameCache).forget(state.identity.url)
     return done
 
 
-async def _perform(ctx: ReconcileContext, state: BackendState, identity: Identity, plan: Plan) -> BackendState:
+async def _perform(ctx: ReconcileContext, state: AnyState, identity: Identity, plan: Plan) -> AnyState:
     match plan:
         case CreateDomain():
             return await _create(state, identity, plan)
@@ -58,14 +54,16 @@ async def _perform(ctx: ReconcileContext, state: BackendState, identity: Identit
             return await _disable(state, identity, plan)
         case DeleteDomain():
             return await _delete(state, identity, plan)
+    if isinstance(state, DirectoryState):
+        return await apply_directory.perform(ctx, state, identity, plan)
     if isinstance(plan, RolePlan):
-        return await apply_roles.perform(ctx, state, identity, plan)
-    if isinstance(plan, ConfigPlan):
-        return await apply_external.perform(state, identity, plan)
+        return await apply_roles.perform(state, identity, plan, apply_roles.for_each)
+
+    assert isinstance(plan, ObjectPlan)
     return await apply_federation.perform(state, identity, plan)
 
 
-async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -> BackendState:
+async def _create(state: AnyState, identity: Identity, plan: CreateDomain) -> AnyState:
     """On a conflict, look the domain up: a predecessor or an interrupted reconcile may have created it."""
     try:
         result = await identity.create_domain(
@@ -83,7 +81,7 @@ async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -
     )
 
 
-async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -> BackendState:
+async def _update(state: AnyState, identity: Identity, plan: UpdateDomain) -> AnyState:
     try:
         changed = await identity.update_domain(plan.id, plan.changes)
     except NotFound:
@@ -103,14 +101,14 @@ async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -
     return replace(state, lookup=Lookup(changed, changed), events=state.events_with(event))
 
 
-async def _tag(state: BackendState, identity: Identity, plan: TagDomain) -> BackendState:
+async def _tag(state: AnyState, identity: Identity, plan: TagDomain) -> AnyState:
     changed = await identity.set_domain_tags(plan.id, plan.tags)
     if set(changed.tags) != set(plan.tags):
         return replace(state, failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not apply tags"))
     return replace(state, lookup=Lookup(changed, changed))
 
 
-async def _disable(state: BackendState, identity: Identity, plan: DisableDomain) -> BackendState:
+async def _disable(state: AnyState, identity: Identity, plan: DisableDomain) -> AnyState:
     try:
         changed = await identity.update_domain(plan.id, {"enabled": False})
     except NotFound:
@@ -121,7 +119,7 @@ async def _disable(state: BackendState, identity: Identity, plan: DisableDomain)
     return replace(state, lookup=Lookup(changed, None), events=state.events_with(event))
 
 
-async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -> BackendState:
+async def _delete(state: AnyState, identity: Identity, plan: DeleteDomain) -> AnyState:
     name = state.found.name if state.found else state.domain_name
     try:
         await identity.delete_domain(plan.id)
@@ -131,7 +129,7 @@ async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -
     return replace(_gone(state), events=state.events_with(event))
 
 
-def _gone(state: BackendState) -> BackendState:
+def _gone(state: AnyState) -> AnyState:
     return replace(state, lookup=Lookup(None, None))
 
 

@@ -16,9 +16,9 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 from moorage.schema.fielderror import FieldError, duplicate, invalid
 from moorage.schema.review import Finding
 
-from .federation.native_claims import ISSUER
-from .federation.sidecar import provider_key, server_of
 from .reference import is_external, keystone_key, keystone_type
+from .sign_on.native_claims import ISSUER
+from .sign_on.sidecar import provider_key, server_of
 
 _EPHEMERAL_HINT: Final = "ephemeral users cannot join LDAP groups: set user.type to local"
 _SHARED_USERS_HINT: Final = (

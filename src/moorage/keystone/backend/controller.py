@@ -20,17 +20,18 @@ from moorage.runtime.spec import Caches, ControllerSpec, Index, Report, Watch, b
 
 from . import metrics
 from .apply import apply
-from .decide import decide
+from .decide import AnyState, decide
+from .directory.state import DirectoryState
+from .directory.trial import TRIAL_OF
 from .external.connection import BY_CREDENTIAL, CREDENTIAL_INDEX
-from .federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
-from .federation.status_details import BY_KEYSTONE
-from .ldap.trial import TRIAL_OF
-from .observe import observe, usability
+from .observe import observe
 from .observe_conflicts import BY_DOMAIN, domain_of
-from .reference import external_id, keystone_id, keystone_key, keystone_type
+from .observe_keystone import usability
+from .plan import Plan
+from .reference import BY_KEYSTONE, external_id, keystone_id, keystone_key, keystone_type
 from .render import VARIANTS
 from .report import report
-from .state import BackendState, Plan
+from .sign_on.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 
 BY_SECRET: Final = "backend-by-secret"  # noqa: S105  an index name
 BY_ADMIN_SECRET: Final = "keystone-by-admin-secret"  # noqa: S105  an index name
@@ -131,17 +132,20 @@ def _rollout_state(deployment: JsonObject) -> tuple[object, ...]:
     return spec.get("replicas"), spec["template"]["spec"].get("volumes"), rolled_out(deployment)
 
 
-def _report_and_measure(state: BackendState, outcome: Outcome) -> Report:
+def _report_and_measure(state: AnyState, outcome: Outcome) -> Report:
     """Build the report and update the metrics."""
     detail = report(state, outcome)
     metrics.ready(state.served.key, any(item.type == READY and item.is_true for item in detail.conditions))
-    metrics.certificate(state.served.key, state.details.sp_expiry)
-    metrics.directory(state.served.key, state.directory)
-    metrics.directory_certificate(state.served.key, state.served_directory or state.directory)
+
+    if isinstance(state, DirectoryState):
+        metrics.directory(state.served.key, state.directory)
+        metrics.directory_certificate(state.served.key, state.served_directory or state.directory)
+    else:
+        metrics.certificate(state.served.key, state.details.sp_expiry)
     return detail
 
 
-CONTROLLER: Final[ControllerSpec[BackendState, Plan]] = ControllerSpec(
+CONTROLLER: Final[ControllerSpec[AnyState, Plan]] = ControllerSpec(
     name="keystoneidentitybackend",
     kind=KIND,
     finalizer=FINALIZER,

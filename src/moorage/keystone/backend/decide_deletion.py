@@ -2,34 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
 from moorage.core.listing import join_limited
-from moorage.core.outcome import Failed, Waiting
+from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, READY
 from moorage.runtime.spec import Event, Finalized
 
-from .adoption.decide import adoption_is_recorded
-from .adoption.policy import is_released
-from .adoption.release import RELEASE_RULES, other_owner_keeps_everything
-from .external.decide_deletion import file_is_uninstalled, leftover_files, stored_config_is_deleted
-from .federation.decide import teardown
-from .federation.desired import applied_of
-from .federation.ownership import is_shared, owned_providers
-from .federation.state import DisableProvider
+from .adoption.release import domain_is_unmarked, other_owner_keeps_everything
+from .plan import DeleteDomain, DisableDomain, DomainPlan, Plan
 from .render import VARIANTS
-from .roles.decide_directory import assigned_roles_are_revoked
 from .roles.record import assigned
-from .rule import POLL, Rule, RuleResult
-from .state import DEFAULT_DOMAIN_ID, BackendState, DeleteDomain, DisableDomain, DomainPlan, Lookup
+from .rule import POLL, RuleResult, Rules, evaluate
+from .sign_on.desired import applied_of
+from .state import DEFAULT_DOMAIN_ID, STUCK_SECONDS, BackendState, Lookup, State
 
 
-def deletion_rules(state: BackendState) -> Sequence[Rule]:
-    first = (nothing_to_finalize, keystone_is_gone, other_owner_keeps_everything, adoption_is_recorded)
-    if is_released(state.served):
-        return (*first, *RELEASE_RULES)
-    return (*first, *(DELETION_RULES if state.desired_objects is None else FEDERATED_RULES))
+def deletion_step(state: State, rules: Rules[State]) -> Plan | Outcome | Finalized:
+    result = evaluate((nothing_to_finalize, keystone_is_gone, other_owner_keeps_everything, *rules), state) or Done()
+    return (domain_is_unmarked(state) or result) if isinstance(result, Finalized) else result
 
 
 def nothing_to_finalize(state: BackendState) -> RuleResult:
@@ -80,9 +71,7 @@ def _deletes_mounted_domain(state: BackendState) -> bool:
 
 
 def domain_is_retained(state: BackendState) -> RuleResult:
-    return (
-        None if state.deletes_domain else Finalized(state.events_with(*_left_disabled(state), *leftover_files(state)))
-    )
+    return None if state.deletes_domain else Finalized(state.events_with(*_left_disabled(state)))
 
 
 def domain_has_successor(state: BackendState) -> RuleResult:
@@ -101,11 +90,6 @@ def admin_password_is_gone(state: BackendState) -> RuleResult:
     return _retain_and_finalize(state, state.admin_fault) if state.admin_fault else None
 
 
-def roles_cannot_be_revoked(state: BackendState) -> RuleResult:
-    """Warn about the roles that stay without the admin password, even if the domain was to be retained."""
-    return admin_password_is_gone(state) if assigned(state) else None
-
-
 def deletion_step_worked(state: BackendState) -> RuleResult:
     """Keep the finalizer and retry with backoff. The domain is not re-enabled."""
     if state.failure is None:
@@ -116,10 +100,10 @@ def deletion_step_worked(state: BackendState) -> RuleResult:
 def api_is_ready_for_deletion(state: BackendState) -> RuleResult:
     if state.keystone is None or state.keystone.api_ready:
         return None
-    what = f"domain {state.domain_name!r}" if state.desired_objects is None else "the federation objects"
+    what = state.deleted_objects
     why = f" ({state.keystone.api_message})" if state.is_external else ""
     label = state.served.spec.keystone_ref.label
-    return _deleting(f"waiting for the API of {label} to delete {what}{why}. {_recovery_hint(state)}")
+    return _deleting(f"waiting for the API of {label} to delete {what}{why}. {state.recovery_hint}")
 
 
 def deletion_lookup_worked(state: BackendState) -> RuleResult:
@@ -140,7 +124,7 @@ def no_create_is_pending(state: BackendState) -> RuleResult:
         return None
     pending = f"a request to create domain {state.domain_name!r} (id {state.domain_id}) may still complete"
     if state.deletion_age < CREATE_GRACE_SECONDS:
-        return _deleting(f"waiting up to {CREATE_GRACE_SECONDS:.0f} s: {pending}. {_recovery_hint(state)}")
+        return _deleting(f"waiting up to {CREATE_GRACE_SECONDS:.0f} s: {pending}. {state.recovery_hint}")
     return Finalized(
         state.events_with(Event("Warning", "DomainDeleteFailed", f"{pending}; if it does, delete or adopt that domain"))
     )
@@ -168,113 +152,13 @@ def domain_is_removed(state: BackendState) -> RuleResult:
     return DisableDomain(state.found.id) if state.found.enabled else DeleteDomain(state.found.id)
 
 
-DELETION_RULES: Final[tuple[Rule, ...]] = (
-    configuration_is_gone,  # before the domain is deleted, so that no pod serves a missing one
-    stored_config_is_deleted,
-    assigned_roles_are_revoked,
-    roles_cannot_be_revoked,
-    domain_is_retained,
-    domain_has_successor,
-    admin_password_is_gone,
-    deletion_step_worked,
-    api_is_ready_for_deletion,
-    deletion_lookup_worked,
-    no_create_is_pending,
-    domain_is_gone,
-    file_is_uninstalled,
-    domain_is_removed,
-)
-
-
-def providers_are_disabled(state: BackendState) -> RuleResult:
-    """Disable logins before the sidecar stops protecting their paths."""
-    enabled = next((item for item in owned_providers(state) if item.enabled and not is_shared(state, item.id)), None)
-    return DisableProvider(enabled.id, "the backend is being deleted") if enabled else None
-
-
-def objects_are_gone(state: BackendState) -> RuleResult:
-    """Delete the protocol, mapping and identity provider that this backend owns, even if the domain is retained."""
-    names = [item.name for item in applied_of(state.served).identity_providers]
-    names += [item.id for item in owned_providers(state)]
-    return next((plan for name in dict.fromkeys(names) if (plan := teardown(state, name))), None)
-
-
-def domain_has_other_logins(state: BackendState) -> RuleResult:
-    """Keystone would delete a retained provider with its domain."""
-    if state.objects is None or not state.objects.released:
-        return None
-    message = (
-        f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete: identity provider"
-        f" {', '.join(state.objects.released)} has protocols that this backend did not declare"
-    )
-    return Finalized(state.events_with(Event("Warning", "DomainRetained", message)))
-
-
-def nothing_was_applied(state: BackendState) -> bool:
-    """Names are recorded before objects are created, so an empty record is conclusive."""
-    return not applied_of(state.served).identity_providers and not state.served.status.domain_id
-
-
-def _unless_nothing_was_applied(rule: Rule) -> Rule:
-    def requested(state: BackendState) -> RuleResult:
-        return None if nothing_was_applied(state) and not state.deletes_domain else rule(state)
-
-    return requested
-
-
-def _unless_locked_out(rule: Rule) -> Rule:
-    """Skip a rule if the admin password is unavailable, so that deletion can finish."""
-
-    def requested(state: BackendState) -> RuleResult:
-        return None if state.admin_fault else rule(state)
-
-    return requested
-
-
-FEDERATED_RULES: Final[tuple[Rule, ...]] = (
-    deletion_step_worked,
-    _unless_locked_out(_unless_nothing_was_applied(api_is_ready_for_deletion)),
-    _unless_locked_out(_unless_nothing_was_applied(deletion_lookup_worked)),
-    providers_are_disabled,  # before the sidecar stops protecting their login paths
-    configuration_is_gone,  # before the objects are deleted, so that no pod serves missing ones
-    admin_password_is_gone,
-    objects_are_gone,  # before retention is considered, since that applies only to the domain
-    domain_is_retained,
-    domain_has_other_logins,  # before the domain is deleted, which would take a retained provider along
-    domain_has_successor,
-    no_create_is_pending,
-    domain_is_gone,
-    domain_is_removed,
-)
-"""Deletion of a federated backend. No provider is disabled while Keystone cannot be queried."""
-
-
-def logins_are_disabled(state: BackendState) -> bool:
-    """Whether the pods may drop this backend: its providers are disabled, or can never be reached."""
-    if state.admin_fault or nothing_was_applied(state):
-        return True
-    return state.objects is not None and not any(item.enabled for item in owned_providers(state))
-
-
 def _deleting(message: str) -> Waiting:
     return Waiting("Deleting", message, after=POLL)
 
 
 def _failed(state: BackendState, why: str) -> Failed:
-    domain = state.desired_objects is None or (state.failure is not None and isinstance(state.failure.plan, DomainPlan))
-    return Failed("DomainDeleteFailed" if domain else "FederationTeardownFailed", f"{why}. {_recovery_hint(state)}")
-
-
-STUCK_SECONDS: Final = 300.0
-"""Seconds after which a stuck deletion explains how to force it. Longer than a Keystone restart."""
-
-
-def _recovery_hint(state: BackendState) -> str:
-    if state.desired_objects is None:
-        return "Set spec.domain.deletionPolicy to Retain to leave the domain and finish"
-    if state.deletion_age < STUCK_SECONDS:
-        return "It will be retried"
-    return f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
+    domain = state.failure is not None and isinstance(state.failure.plan, DomainPlan)
+    return Failed("DomainDeleteFailed" if domain else state.teardown_failure, f"{why}. {state.recovery_hint}")
 
 
 def _retain_and_finalize(state: BackendState, why: str) -> Finalized:
@@ -298,7 +182,7 @@ def _retain_and_finalize(state: BackendState, why: str) -> Finalized:
                 f"{why}; identity provider {names} stays in Keystone with its mapping and protocol",
             ),
         )
-    if state.group_lookup and (roles := assigned(state)):
+    if not state.creates_groups and (roles := assigned(state)):
         events.append(Event("Warning", "RoleRetained", f"{why}; not revoked: {join_limited(roles, 5)}"))
     return Finalized(state.events_with(*events, *_left_disabled(state)))
 

@@ -18,7 +18,7 @@ from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap, LdapGroups, LdapUsers, Spec
 from moorage.keystone.types.federation import Saml
 
-from .federation.sidecar import federated, provider_name
+from .sign_on.sidecar import federated, provider_name
 
 _DEFAULT_ID_ATTRIBUTE: Final = "cn"
 _PLAIN_NAME: Final = re.compile(r"\w+", re.ASCII)

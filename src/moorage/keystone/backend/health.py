@@ -2,32 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from moorage.core.health import Check, Result
 from moorage.keystone.types.backend import READY
 
-from .federation.health import provider_checks
-from .ldap.changed_ids import changed_id_checks
-from .ldap.health import directory_checks
 from .state import BackendState, Lookup
 
 _ADMINISTRATOR_REFUSED: Final = ("AdminLoginRefused", "AuthenticationFailed", "NotAdministrator")
 """A Keystone that fails for these reasons refuses the operator, but may well serve the backend's users."""
 
 
-def checks_of(state: BackendState) -> tuple[Check, ...]:
+def checks_of(state: BackendState, own: Iterable[Check]) -> tuple[Check, ...]:
     """The shared checks appear only if they fail, because passing them shows nothing about logins."""
-    if state.terminating or state.keystone is None:
-        return ()
-
-    if state.served.spec.type == "LDAP":
-        own = (*directory_checks(state), *changed_id_checks(state))
-    else:
-        own = provider_checks(state)
-
-    return (*_keystone_failure(state), *_domain_failure(state), *own)
+    return (*_keystone_failure(state), *_domain_failure(state), *own) if state.keystone else ()
 
 
 def _keystone_failure(state: BackendState) -> Iterator[Check]:

@@ -9,8 +9,8 @@ from moorage.core.meta import Key
 from moorage.runtime.series import Labels, Series
 
 if TYPE_CHECKING:
+    from .ldap.result import ProbeResult
     from .render_inputs import Document
-    from .state import ProbeResult
 
 _BACKEND: Final = ("backend", "namespace")
 READY: Final = Series(

@@ -13,11 +13,11 @@ from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 
 from . import conflicts
-from .federation.status_details import BY_KEYSTONE
+from .delivery import Mount
 from .holds.unparseable import without_spec
 from .precedence import precedence
-from .reference import keystone_id
-from .state import ConflictingBackend, Mount
+from .reference import BY_KEYSTONE, keystone_id
+from .state import ConflictingBackend
 
 BY_DOMAIN: Final = "backend-by-domain"
 """Index of backends by namespace, Keystone and lowercase domain name."""

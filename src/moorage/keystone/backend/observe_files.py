@@ -20,14 +20,14 @@ from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import replaced, rolled_out
 
-from .federation import metadata as documents
-from .federation.served import ServedFiles, is_published, mounted_files, published_files
-from .federation.sidecar import data_key
+from .delivery import Mount
 from .holds.identity_gate import gate
 from .ldap.variant import conf_key
+from .provider import metadata as documents
+from .provider.served import ServedFiles, is_published, mounted_files, published_files
 from .render import VARIANTS, Projected, Projection, secret_names
 from .render_inputs import Data, Document, Fault, RenderInputs
-from .state import Mount
+from .sign_on.sidecar import data_key
 
 VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
 """The pod volume that contains the projected files, by backend type."""

@@ -12,6 +12,8 @@ EXTERNAL_KEYSTONES: Final = ResourceType(GROUP, VERSION, "ExternalKeystone", "ex
 MISSING_KIND: Final = (
     "to use the ExternalKeystone of that name, create the backend with keystoneRef.kind: ExternalKeystone"
 )
+BY_KEYSTONE: Final = "backend-by-keystone"
+"""Index of backends by `keystone_id`."""
 
 
 def is_external(backend: JsonObject) -> bool:

@@ -15,13 +15,13 @@ from moorage.core.digest import content_hash
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.render.apache import UnsafeText
 
-from .federation import sidecar as federation
-from .federation.sidecar import SidecarPart
-from .holds.causes import INPUT_PENDING, PROVIDER_GATE
+from .causes import INPUT_PENDING, PROVIDER_GATE
 from .ldap import variant as ldap
 from .oidc import variant as oidc
 from .render_inputs import Fault, RenderInputs
 from .saml import variant as saml
+from .sign_on import sidecar as federation
+from .sign_on.sidecar import SidecarPart
 from .variant import Rendered, Skip, Variant
 
 __all__ = ["SIZE_LIMIT", "VARIANTS", "Fault", "Projected", "Projection", "project", "secret_names"]

@@ -2,27 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, TypeAlias, cast
 
-from moorage.core.outcome import Failed, Outcome, Stalled
+from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
-from .state import BackendState, Failure, Plan
+from .plan import Failure, Plan
+from .state import State
 
 RuleResult: TypeAlias = Plan | Outcome | Finalized | None
 """A plan, an outcome, or None to defer to the next rule."""
-Rule: TypeAlias = Callable[[BackendState], RuleResult]
+Rule: TypeAlias = Callable[[State], RuleResult]
+Rules: TypeAlias = Sequence[Rule[State]]
 
 
 POLL: Final = 15.0
 """Seconds between reconciles when no watch covers the awaited change."""
 OBJECT_POLL: Final = 30.0
 """Seconds between checks of objects in Keystone."""
+HEALTHY_POLL: Final = 120.0
 
 
-def evaluate(rules: Sequence[Rule], state: BackendState) -> RuleResult:
+def evaluate(rules: Rules[State], state: State) -> RuleResult:
     """Call `first_result` with a declared type, because mypy cannot infer the union."""
     return cast("RuleResult", first_result(rules, state))
 
@@ -32,3 +35,16 @@ def failed(failure: Failure) -> Failed | Stalled:
     if failure.refused:
         return Stalled("RefusedByKeystone", failure.message)
     return Failed("IdentityAPIError", failure.message, keep=True)
+
+
+def combine(outcomes: Iterable[Outcome]) -> Outcome:
+    """Prefer a failure. Otherwise return the first outcome, with the shortest retry delay."""
+    found = list(outcomes)
+    failed = next((item for item in found if isinstance(item, Failed)), None)
+    if failed is not None:
+        return failed
+    times = [item.after for item in found if isinstance(item, Waiting) and item.after is not None]
+    first = found[0]
+    if not times or not isinstance(first, Waiting | Stalled):
+        return first
+    return Waiting(first.reason, first.message, after=min(times), keep=isinstance(first, Waiting) and first.keep)

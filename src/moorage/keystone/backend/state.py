@@ -1,36 +1,36 @@
-"""The observed state of a backend, and the plans that change its domain."""
+"""The observed state of a backend."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from abc import ABC, abstractmethod
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, ClassVar, Final, TypeVar
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
-from moorage.core.health import Check, Health
-from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentityBackend
+from moorage.core.health import Health
+from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
 from moorage.keystone.types.service import AdminLogin
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
-from .external.state import ConfigPlan, DirectoryState, UserLookup
-from .federation.desired import DesiredObjects, desired_objects_of
-from .federation.state import FederationObjects, ObjectPlan
-from .ldap.result import Impact as Impact
-from .ldap.result import ProbeResult as ProbeResult
+from .assignments import Assignment, assignments_of
+from .delivery import Delivery, Mount
 from .markers import Lineage
+from .plan import Failure
 from .render import VARIANTS, Projection
-from .render_inputs import Document
-from .roles.desired import Assignment, assignments_of
-from .roles.state import GroupLookup, RolePlan, Roles
+from .roles.state import Roles
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain, Identity
+    from moorage.openstack.identity.federation import IdentityProvider
 
 DEFAULT_DOMAIN_ID: Final = "default"
+STUCK_SECONDS: Final = 300.0
+"""Seconds after which a stuck deletion explains how to force it. Longer than a Keystone restart."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,6 @@ class KeystoneFacts:
         sidecar: whether it declares a sidecar image.
         not_ready_message: the message of its Ready condition, if that is not True.
         skip_message: why it skips the current generation of this backend, if it does.
-        domain_config: how LDAP settings reach an ExternalKeystone; empty for a Keystone.
         admin_login: the login to share, if it has a lockout policy.
     """
 
@@ -56,7 +55,6 @@ class KeystoneFacts:
     bootstrapped_at: str = ""
     skip_message: str = ""
     image_tag: str = ""
-    domain_config: str = ""
     admin_login: AdminLogin | None = None
 
 
@@ -69,29 +67,6 @@ class Lookup:
 
 
 @dataclass(frozen=True, slots=True)
-class Mount:
-    """The state of a backend's files in the Keystone Deployments.
-
-    Args:
-        exists: the Deployment exists.
-        carries: it mounts a file of this backend, or a Secret that cannot be read.
-        current: the mounted files are the desired ones.
-        rolled_out: every replica runs the current template and is ready.
-        replaced: every replica runs the current template, ready or not.
-        draining: a terminating pod still serves with previous files.
-        outdated: a federated backend's previous files have not been replaced yet.
-    """
-
-    exists: bool
-    carries: bool
-    current: bool
-    rolled_out: bool
-    replaced: bool = False
-    draining: bool = False
-    outdated: bool = False
-
-
-@dataclass(frozen=True, slots=True)
 class ConflictingBackend:
     """A conflicting backend that takes priority. `why` names the fields."""
 
@@ -99,75 +74,9 @@ class ConflictingBackend:
     why: str
 
 
-@dataclass(frozen=True, slots=True)
-class CreateDomain:
-    """Create the domain with an ID that proves ownership."""
-
-    name: str
-    id: str
-    description: str | None
-
-
-@dataclass(frozen=True, slots=True)
-class UpdateDomain:
-    """Repair the drifted attributes in `changes`."""
-
-    id: str
-    changes: Mapping[str, str | bool]
-
-
-@dataclass(frozen=True, slots=True)
-class TagDomain:
-    """Replace the domain's tags, to set or remove the marker."""
-
-    id: str
-    tags: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class DisableDomain:
-    """Precedes deletion, because Keystone refuses to delete an enabled domain."""
-
-    id: str
-
-
-@dataclass(frozen=True, slots=True)
-class DeleteDomain:
-    id: str
-
-
-DomainPlan: TypeAlias = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
-Plan: TypeAlias = DomainPlan | ObjectPlan | ConfigPlan | RolePlan
-
-
-@dataclass(frozen=True, slots=True)
-class Failure:
-    """A failed plan. `refused` means that the request is invalid, so a retry cannot succeed."""
-
-    plan: Plan
-    message: str
-    refused: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class StatusDetails:
-    """Informational status of a federated backend.
-
-    Args:
-        sp_metadata: name of the service provider metadata Secret, once it exists.
-        sp_expiry: RFC 3339 expiry of the service provider certificate, if known.
-        cautions: warnings about the mapping rules.
-    """
-
-    document: Document | None = None
-    sp_metadata: str = ""
-    sp_expiry: str = ""
-    cautions: tuple[str, ...] = ()
-
-
 @dataclass(frozen=True)
-class BackendState:
-    """The state of one reconcile. Only `observe.recheck_deletion` reads the backend again.
+class BackendState(ABC):
+    """What one reconcile knows about any backend. Only `observe.recheck_deletion` reads the backend again.
 
     Args:
         declared: the backend as it is stored.
@@ -177,19 +86,11 @@ class BackendState:
         desired: the files to project, or why there are none.
         admin_fault: why the admin password is unavailable, if it is.
         lookup: None if Keystone was not queried.
-        objects: None if Keystone was not queried or the backend is not federated.
-        login_check: a deployed Keystone's lookup of a user and their groups, if the probe expects it to fail.
-        directory, served_directory: the probes of the declared LDAP settings, and of those in the served file.
-        lookup_check: a deployed Keystone's latest lookup with the served LDAP settings.
-        group_lookup: None unless this is an LDAP backend with declared groups or recorded role assignments.
-        provider: the probe results of a federated backend's served endpoints.
         conflicting: the backends that are served instead of this one.
         successors: the backends that adopt the domain of this terminating backend.
         deletion_age: seconds since deletion was requested.
         identity: the Keystone client, for `apply` only.
-        external: an LDAP backend's configuration in its ExternalKeystone, if that was queried.
         other_kind_exists: the referenced Keystone is missing, and an ExternalKeystone has its name.
-        web_server_fault: why an ExternalKeystone cannot serve a federated backend's logins.
         awaits_file_release: the ExternalKeystone has yet to record that this released backend's files stay.
         lineage: the tag by which a successor recognizes the domain; None in mode Adopt.
     """
@@ -199,19 +100,11 @@ class BackendState:
     keystone: KeystoneFacts | None
     desired: Projection
     mount: Mount
+    delivery: Delivery
     admin_fault: str = ""
     lookup: Lookup | Unknown | None = None
-    objects: FederationObjects | None = None
     roles: Roles = field(default_factory=Roles)
-    login_check: UserLookup | None = None
-    group_lookup: GroupLookup | None = None
-    details: StatusDetails = StatusDetails()
-    directory: ProbeResult | None = None
-    served_directory: ProbeResult | None = None
-    lookup_check: Check | None = None
-    rejection: DirectoryRejection | None = None
     held: HeldChange | None = None
-    provider: tuple[Check, ...] = ()
     keystone_health: Health = field(default_factory=Health)
     conflicting: tuple[ConflictingBackend, ...] = ()
     successors: tuple[str, ...] = ()
@@ -219,27 +112,50 @@ class BackendState:
     events: tuple[Event, ...] = ()
     failure: Failure | None = None
     identity: Identity | None = field(default=None, repr=False, compare=False)
-    external: DirectoryState | None = None
     other_kind_exists: bool = False
-    web_server_fault: str = ""
     awaits_file_release: bool = False
     lineage: Lineage | None = None
 
-    @property
-    def stores_config(self) -> bool:
-        """Whether this is an LDAP backend whose settings go to Keystone's database."""
-        return self.served.spec.type == "LDAP" and self.keystone is not None and self.keystone.domain_config == "API"
+    creates_groups: ClassVar[bool]
+    teardown_failure: ClassVar[str]
+    """The reason that reports a failed deletion."""
 
     @property
-    def awaits_first_file(self) -> bool:
-        """Whether this LDAP backend has published no file yet for a domain that it did not create."""
-        if self.stores_config or self.terminating or self.served.status.domain_id:
-            return False
-        return self.domain_id != domain_id_of(self.served.metadata.uid)
+    @abstractmethod
+    def marked_object(self) -> Domain | IdentityProvider | None:
+        """The object whose marker covers the backend's login settings."""
+
+    @property
+    @abstractmethod
+    def deleted_objects(self) -> str:
+        """Names what a deletion removes from Keystone."""
+
+    @property
+    @abstractmethod
+    def recovery_hint(self) -> str:
+        """Explains how to finish a deletion that is stuck."""
+
+    @abstractmethod
+    def was_looked_up(self, group: str, /) -> bool:
+        """Whether Keystone has shown that this declared group exists once, or not at all."""
+
+    def objects_to_change(self) -> Iterator[tuple[str, Domain | IdentityProvider | None]]:
+        """Yield the objects that must not have another backend's marker, each after its label."""
+        writes_to_domain = self.stores_config or not self.adopts
+        if writes_to_domain and isinstance(self.lookup, Lookup):
+            yield f"domain {self.domain_name!r}", self.found or self.lookup.named
+
+    @property
+    def stores_config(self) -> bool:
+        return self.delivery is Delivery.STORED
+
+    @property
+    def publishes_files(self) -> bool:
+        return self.delivery is Delivery.PUBLISHED
 
     @property
     def is_external(self) -> bool:
-        return self.served.spec.keystone_ref.is_external
+        return self.delivery is not Delivery.MOUNTED
 
     @property
     def name(self) -> str:
@@ -281,11 +197,6 @@ class BackendState:
         return FINALIZER in self.served.metadata.finalizers
 
     @cached_property
-    def desired_objects(self) -> DesiredObjects | None:
-        """The desired federation objects, or None if the backend is not federated."""
-        return desired_objects_of(self.served, self.objects)
-
-    @cached_property
     def assignments(self) -> tuple[Assignment, ...]:
         return assignments_of(self.served.spec)
 
@@ -307,20 +218,6 @@ class BackendState:
         if not isinstance(self.lookup, Lookup):
             return None
         return self.lookup.named if self.adopts else self.lookup.own
-
-    @property
-    def lost(self) -> bool:
-        """Whether an LDAP backend's managed domain was deleted or renamed."""
-        missing = isinstance(self.lookup, Lookup) and (self.found is None or self.found.name != self.domain_name)
-        return missing and not self.adopts and self.desired_objects is None and bool(self.served.status.domain_id)
-
-    @property
-    def renewed(self) -> bool:
-        """Whether an LDAP backend's domain was recreated and the status has not counted that yet."""
-        status = self.served.status
-        if self.found is None or self.desired_objects is not None or not status.domain_id:
-            return False
-        return bool(status.domain_lost) or self.found.id != status.domain_id
 
     @property
     def keystone_problem(self) -> str:
@@ -367,6 +264,9 @@ class BackendState:
 
     def events_with(self, *events: Event) -> tuple[Event, ...]:
         return (*self.events, *events)
+
+
+State = TypeVar("State", bound=BackendState)
 
 
 def domain_id_of(uid: str) -> str:

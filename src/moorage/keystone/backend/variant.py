@@ -9,11 +9,11 @@ from typing import NamedTuple
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.schema.fielderror import FieldError
 
-from .federation import native_claims
-from .federation import sidecar as federation
-from .federation.sidecar import PublicUrl, SidecarPart
 from .field_checks import control_characters
 from .render_inputs import Data, Document, Fault, RenderInputs
+from .sign_on import native_claims
+from .sign_on import sidecar as federation
+from .sign_on.sidecar import PublicUrl, SidecarPart
 
 
 class Skip(Exception):

@@ -17,13 +17,13 @@ from moorage.core.meta import JsonObject, Key, text_at
 from moorage.core.pause import is_paused
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.adoption import released_files
-from moorage.keystone.backend.federation.served import revisions, served_by
-from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
-from moorage.keystone.backend.ldap import rollout_gate
+from moorage.keystone.backend.directory import rollout_gate
 from moorage.keystone.backend.ldap.variant import conf_key
 from moorage.keystone.backend.observe_files import read_inputs
+from moorage.keystone.backend.provider.served import revisions, served_by
 from moorage.keystone.backend.reference import external_id, is_external, keystone_id
 from moorage.keystone.backend.render import secret_names
+from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.service.backends import AttachedBackend, ExcludedBackend
 from moorage.keystone.service.domains import project_all
 from moorage.keystone.service.holds import keep_served, with_provider_holds

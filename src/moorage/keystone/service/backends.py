@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 
 from moorage.keystone.backend import conflicts
 from moorage.keystone.backend.conflicts import Claim
+from moorage.keystone.backend.directory.trial import DirectoryTrial
 from moorage.keystone.backend.holds.identity_gate import gate
-from moorage.keystone.backend.ldap.trial import DirectoryTrial
 from moorage.keystone.backend.precedence import NEW, precedence, serving_rank
 from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend

@@ -13,7 +13,7 @@ from moorage.core.health import PROBE_AT, Check, Result, pending
 from moorage.core.meta import JsonObject, status_of, text_at, value_at
 from moorage.http.errors import HttpError
 from moorage.keystone.backend.admin_login import password_of, shared_login
-from moorage.keystone.backend.caches import caches_of
+from moorage.keystone.backend.caches import tokens_of
 from moorage.keystone.types.service import KIND, AdminLogin, Keystone
 from moorage.openstack.database import database_name
 from moorage.openstack.health import TIMEOUT, check_api, health_probe, unhealthy
@@ -93,7 +93,7 @@ async def with_checks(ctx: ReconcileContext, state: KeystoneState, tokens: Token
         version = text_at(owned(state, SECRET, "-bootstrap"), "metadata", "resourceVersion")
         record = AdminLogin(revision=login.since, secret_version=version, rejected=False)
 
-    shared = caches_of(ctx).tokens
+    shared = tokens_of(ctx)
     login = shared_login(shared, login, record)
     checks = await _run_checks(ctx, state, login, shared)
     return replace(state, checks=checks, admin_login=record.model_copy(update={"rejected": shared.is_rejected(login)}))

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, key_of
-from moorage.keystone.backend.ldap.trial import REPORT, TRIAL_OF, DirectoryTrial, Report
+from moorage.keystone.backend.directory.trial import REPORT, TRIAL_OF, DirectoryTrial, Report
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.trial.connection import files_secret

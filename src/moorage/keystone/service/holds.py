@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
+from moorage.keystone.backend.causes import PROVIDER_GATE
+from moorage.keystone.backend.federation import provider_gate
 from moorage.keystone.backend.federation.observe_provider import served_endpoints
-from moorage.keystone.backend.holds import provider_gate
-from moorage.keystone.backend.holds.causes import PROVIDER_GATE
-from moorage.keystone.backend.holds.previous import previous_of
+from moorage.keystone.backend.previous import previous_of
 from moorage.keystone.backend.render import Projected, project
 from moorage.runtime.context import ReconcileContext
 

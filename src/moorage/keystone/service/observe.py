@@ -15,14 +15,14 @@ from moorage.core.meta import JsonObject, Key, ResourceType, key_of, status_of, 
 from moorage.core.outcome import Waiting
 from moorage.core.remote_errors import redact
 from moorage.keystone.addresses import SAML_SUFFIX
-from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
-from moorage.keystone.backend.ldap import rollout_gate
+from moorage.keystone.backend.directory import rollout_gate
 from moorage.keystone.backend.ldap.variant import conf_key
 from moorage.keystone.backend.observe_files import read_inputs
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.backend.reference import is_external, keystone_id, keystone_key
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.backend.saml.variant import pair_secret
+from moorage.keystone.backend.sign_on.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from moorage.keystone.key_pair import CERTIFICATE, not_after
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND, PROFILE, Keystone

@@ -12,7 +12,7 @@ from moorage.keystone.audit.rules import Rule
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.federation.mapping_validation import anchoring_warning
 from moorage.keystone.backend.federation.mapping_warnings import rule_warnings
-from moorage.keystone.backend.federation.native_claims import ENTITY_ID, ISSUER
+from moorage.keystone.backend.sign_on.native_claims import ENTITY_ID, ISSUER
 from moorage.keystone.mapping.rules import LISTS
 from moorage.keystone.types.backend import Domain, KeystoneRef, Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule, Oidc, Saml

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.federation.desired import applied_of
+from moorage.keystone.backend.sign_on.desired import applied_of
 from moorage.keystone.types.backend import CHANGE_HELD_BACK, KIND, KeystoneIdentityBackend
 
 from .policy import on_delete

@@ -13,9 +13,9 @@ from typing import Final
 from pydantic import TypeAdapter
 
 from moorage.core.meta import JsonObject, owners_of, text_at
-from moorage.keystone.backend.federation.served import served_by
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 from moorage.keystone.backend.ldap.variant import conf_key
+from moorage.keystone.backend.provider.served import served_by
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
 from .policy import is_released

@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.core.urls import without_user
-from moorage.keystone.backend import markers
+from moorage.keystone.backend import causes, markers
 from moorage.keystone.backend.edits import id_attribute, id_sources
-from moorage.keystone.backend.federation.sidecar import federated, provider_name
-from moorage.keystone.backend.holds import causes
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
-from moorage.keystone.backend.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, TagDomain
+from moorage.keystone.backend.plan import TagDomain
+from moorage.keystone.backend.sign_on.sidecar import federated, provider_name
+from moorage.keystone.backend.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, State
 
 from .owners import is_reclaimed
 
@@ -37,7 +37,7 @@ class Claim(Enum):
     FOREIGN = auto()
 
 
-def with_lineage(state: BackendState, cloud: ExternalKeystone | None) -> BackendState:
+def with_lineage(state: State, cloud: ExternalKeystone | None) -> State:
     """Keystone stores these digests, so a change of their inputs would orphan every retained domain."""
     if state.adopts:
         return state

@@ -1,1 +1,1 @@
-"""The parts of a backend's reconcile that differ when its Keystone is an ExternalKeystone."""
+"""Connect a backend to its ExternalKeystone."""

@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
 from moorage.http.ssrf import UnusableRoots, trust
-from moorage.keystone.backend.caches import caches_of
+from moorage.keystone.backend.caches import tokens_of
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.types.external import KIND, ExternalKeystone
@@ -47,7 +47,7 @@ def identity_of(
     except SecretFault as fault:
         return Fault("AdminSecretUnavailable", f"spec.adminCredential: {fault}")
     tls = tls_of(ctx, keystone)
-    return tls if isinstance(tls, Fault) else Identity(ctx.http.guarded, login, caches_of(ctx).tokens, counted, tls)
+    return tls if isinstance(tls, Fault) else Identity(ctx.http.guarded, login, tokens_of(ctx), counted, tls)
 
 
 def tls_of(ctx: ReconcileContext, keystone: ExternalKeystone) -> ssl.SSLContext | Fault | None:

@@ -1,1 +1,1 @@
-"""Identity providers, mappings, protocols and role assignments, shared by OIDC and SAML backends."""
+"""Reconcile an OIDC or SAML backend, and check its mapping rules."""

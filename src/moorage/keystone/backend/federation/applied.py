@@ -8,24 +8,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from moorage.keystone.backend.assignments import group_names
 from moorage.keystone.backend.markers import is_marked_by
-from moorage.keystone.backend.roles.desired import group_names
 from moorage.keystone.backend.roles.record import covers_grants, groups_after
+from moorage.keystone.backend.sign_on.desired import DesiredObjects, applied_of, recorded_provider
 from moorage.keystone.types.backend import Applied, AppliedProvider
 
-from .desired import DesiredObjects, applied_of, recorded_provider
 from .ownership import is_inherited, other_protocols
+from .state import FederationState
 
 if TYPE_CHECKING:
-    from moorage.keystone.backend.state import BackendState
-
-    from .state import FederationObjects
+    from moorage.keystone.backend.sign_on.objects import FederationObjects
 
 
-def covers(state: BackendState) -> bool:
+def covers(state: FederationState) -> bool:
     """Whether the stored record lists everything that is about to be created."""
     desired = state.desired_objects
-    if desired is None or state.objects is None:
+    if state.objects is None:
         return True
 
     provider = recorded_provider(state.served, desired.provider)
@@ -34,12 +33,12 @@ def covers(state: BackendState) -> bool:
     return has_provider and groups.issuperset(group_names(state.served.spec)) and covers_grants(state)
 
 
-def applied_after(state: BackendState, *, creating: bool) -> Applied:
+def applied_after(state: FederationState, *, creating: bool) -> Applied:
     """Return the record to store, without deleted objects. With `creating`, add the desired ones."""
     stored = applied_of(state.served)
     desired = state.desired_objects
     objects = state.objects
-    if desired is None or objects is None:
+    if objects is None:
         return stored
 
     providers = [
@@ -56,7 +55,7 @@ def applied_after(state: BackendState, *, creating: bool) -> Applied:
     return Applied(identity_providers=tuple(providers), groups=groups)
 
 
-def _record_was_lost(state: BackendState, objects: FederationObjects) -> bool:
+def _record_was_lost(state: FederationState, objects: FederationObjects) -> bool:
     """A provider is recorded before it is created. With the marker and no record, it is restored or reclaimed."""
     if applied_of(state.served).identity_providers or state.served.status.adoption:
         return False
@@ -84,9 +83,9 @@ def _with_desired(stored: Applied, desired: DesiredObjects, objects: FederationO
     return provider, *(item for item in stored.identity_providers if item.name != desired.provider)
 
 
-def released_groups(state: BackendState) -> tuple[str, ...]:
+def released_groups(state: FederationState) -> tuple[str, ...]:
     """Return the groups that are no longer declared and have no assignments left to revoke."""
-    if state.objects is None or state.desired_objects is None:
+    if state.objects is None:
         return ()
 
     remaining = {group.name for group in groups_after(state, creating=False)}

@@ -10,16 +10,9 @@ from dataclasses import replace
 from typing import Any, Final
 
 from moorage.keystone.backend import markers
+from moorage.keystone.backend.plan import Failure
 from moorage.keystone.backend.roles.apply import for_each, with_error
-from moorage.keystone.backend.state import BackendState, Failure
-from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
-from moorage.openstack.identity.client import Conflict, Identity, NotFound
-from moorage.openstack.identity.errors import NotConnected, Refused, ServerFailed, Unreachable
-from moorage.openstack.identity.federation import IdentityProvider, MappingRules
-from moorage.runtime.spec import Event
-
-from .observe import remote_id_owner
-from .state import (
+from moorage.keystone.backend.sign_on.objects import (
     CreateGroups,
     CreateMapping,
     CreateProtocol,
@@ -38,11 +31,19 @@ from .state import (
     UpdateProtocol,
     UpdateProvider,
 )
+from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
+from moorage.openstack.identity.client import Conflict, Identity, NotFound
+from moorage.openstack.identity.errors import NotConnected, Refused, ServerFailed, Unreachable
+from moorage.openstack.identity.federation import IdentityProvider, MappingRules
+from moorage.runtime.spec import Event
+
+from .observe_objects import remote_id_owner
+from .state import FederationState
 
 PAUSE_HINT: Final = "to keep it disabled, run `moorage pause` on this backend first"
 
 
-async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> BackendState:
+async def perform(state: FederationState, identity: Identity, plan: ObjectPlan) -> FederationState:
     """Apply one plan. Raises IdentityError if Keystone refuses it or does not respond."""
     match plan:
         case CreateProvider() | UpdateProvider() | DisableProvider() | EnableProvider():
@@ -66,8 +67,8 @@ async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> 
 
 
 async def _provider(
-    state: BackendState, identity: Identity, plan: CreateProvider | UpdateProvider | DisableProvider | EnableProvider
-) -> BackendState:
+    state: FederationState, identity: Identity, plan: CreateProvider | UpdateProvider | DisableProvider | EnableProvider
+) -> FederationState:
     """On a conflict, record who has the remote ID, or the provider that was created concurrently."""
     id = plan.provider.id if isinstance(plan, CreateProvider) else plan.id
     try:
@@ -86,7 +87,7 @@ async def _provider(
     return _updated(state, _objects(state).with_provider(result), event)
 
 
-async def _release(state: BackendState, identity: Identity, id: str) -> BackendState:
+async def _release(state: FederationState, identity: Identity, id: str) -> FederationState:
     objects = _objects(state)
     provider = objects.providers[id]
     if markers.owner_of(provider):
@@ -124,7 +125,7 @@ def _ignored(plan: ObjectPlan, result: IdentityProvider) -> str:
     return ", ".join(name for name, value in desired.items() if got[name] != value)
 
 
-async def _resolve_conflict(state: BackendState, identity: Identity, plan: ObjectPlan, id: str) -> BackendState:
+async def _resolve_conflict(state: FederationState, identity: Identity, plan: ObjectPlan, id: str) -> FederationState:
     desired = state.desired_objects
     objects = _objects(state)
     present = await identity.federation.provider(id)
@@ -162,7 +163,7 @@ def _provider_event(
 # --- mappings and protocols
 
 
-async def _mapping(state: BackendState, identity: Identity, plan: CreateMapping | UpdateMapping) -> BackendState:
+async def _mapping(state: FederationState, identity: Identity, plan: CreateMapping | UpdateMapping) -> FederationState:
     created = isinstance(plan, CreateMapping)
     write = identity.federation.create_mapping if created else identity.federation.update_mapping
     try:
@@ -174,7 +175,7 @@ async def _mapping(state: BackendState, identity: Identity, plan: CreateMapping 
         return _updated(state, _objects(state).with_mapping(found or MappingRules(plan.id)))
     except (Refused, ServerFailed, Unreachable) as error:
         # The API does not show Keystone's release, and one without schema 3.0 fails with an unhandled exception.
-        is_switch = state.desired_objects is not None and state.desired_objects.starts_revoking
+        is_switch = state.desired_objects.starts_revoking
         if not is_switch or state.terminating or isinstance(error, NotConnected):
             raise
         return _updated(state, replace(_objects(state), schema_obstacle=SchemaRefusal(error.why)))
@@ -187,7 +188,9 @@ async def _mapping(state: BackendState, identity: Identity, plan: CreateMapping 
     return _updated(state, _objects(state).with_mapping(replace(result, rules=plan.rules)), event)
 
 
-async def _protocol(state: BackendState, identity: Identity, plan: CreateProtocol | UpdateProtocol) -> BackendState:
+async def _protocol(
+    state: FederationState, identity: Identity, plan: CreateProtocol | UpdateProtocol
+) -> FederationState:
     created = isinstance(plan, CreateProtocol)
     write = identity.federation.create_protocol if created else identity.federation.update_protocol
     name = f"protocol {plan.protocol.id} of identity provider {plan.provider}"
@@ -208,8 +211,8 @@ async def _protocol(state: BackendState, identity: Identity, plan: CreateProtoco
 
 
 async def _delete(
-    state: BackendState, identity: Identity, plan: DeleteProtocol | DeleteMapping | DeleteProvider
-) -> BackendState:
+    state: FederationState, identity: Identity, plan: DeleteProtocol | DeleteMapping | DeleteProvider
+) -> FederationState:
     objects = _objects(state)
     match plan:
         case DeleteProtocol(provider, id):
@@ -243,7 +246,7 @@ def _deleted(there: bool, what: str) -> tuple[Event, ...]:
 # --- groups
 
 
-async def _groups(state: BackendState, identity: Identity, plan: CreateGroups) -> BackendState:
+async def _groups(state: FederationState, identity: Identity, plan: CreateGroups) -> FederationState:
     result: dict[str, str] = {}
     events: list[Event] = []
 
@@ -267,11 +270,11 @@ async def _groups(state: BackendState, identity: Identity, plan: CreateGroups) -
 # --- state updates
 
 
-def _objects(state: BackendState) -> FederationObjects:
+def _objects(state: FederationState) -> FederationObjects:
     return state.objects or FederationObjects()
 
 
-def _updated(state: BackendState, objects: FederationObjects, *events: Event) -> BackendState:
+def _updated(state: FederationState, objects: FederationObjects, *events: Event) -> FederationState:
     return replace(state, objects=objects, events=state.events_with(*events))
 
 

@@ -6,26 +6,32 @@ from typing import Final
 
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.backend.adoption.decide import provider_is_adopted
-from moorage.keystone.backend.holds.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
-from moorage.keystone.backend.holds.mapping_gate import held_rules
+from moorage.keystone.backend.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
 from moorage.keystone.backend.roles.decide import names_are_resolved, roles_are_granted, undeclared_roles_are_revoked
 from moorage.keystone.backend.roles.state import RolePlan
-from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, failed
-from moorage.keystone.backend.state import BackendState
+from moorage.keystone.backend.rule import OBJECT_POLL, RuleResult, Rules, failed
+from moorage.keystone.backend.sign_on.desired import why_no_rules
+from moorage.keystone.backend.sign_on.objects import (
+    CreateGroups,
+    CreateMapping,
+    MappingPlan,
+    SchemaRefusal,
+    UpdateMapping,
+)
 
+from .adoption import provider_is_adopted
 from .applied import covers
-from .desired import why_no_rules
+from .mapping_gate import held_rules
 from .ownership import desired_and_observed, ownership_conflict, uses_original
-from .state import CreateGroups, CreateMapping, MappingPlan, SchemaRefusal, UpdateMapping
+from .state import FederationState
 
 _SCHEMA_POLL: Final = 120.0
 """Seconds between attempts to switch the schema. Each lists the cloud's role assignments."""
 
 
-def rules_are_declared(state: BackendState) -> RuleResult:
+def rules_are_declared(state: FederationState) -> RuleResult:
     """Keystone rejects a mapping without rules, and a protocol needs a mapping."""
-    if state.desired_objects is None or state.desired_objects.rules:
+    if state.desired_objects.rules:
         return None
     closed = " the identity provider is disabled" if state.objects and state.objects.providers else " nobody can log in"
     spec = state.served.spec
@@ -33,7 +39,7 @@ def rules_are_declared(state: BackendState) -> RuleResult:
     return Stalled("NoMappingRules", f"{why_no_rules(spec)}, so{closed}; {fix}")
 
 
-def nothing_is_foreign(state: BackendState) -> RuleResult:
+def nothing_is_foreign(state: FederationState) -> RuleResult:
     """Report objects that this backend does not own, unless it may take them over."""
     if step := provider_is_adopted(state):
         return step
@@ -42,14 +48,14 @@ def nothing_is_foreign(state: BackendState) -> RuleResult:
     return Waiting("ForeignFederationObject", message, after=OBJECT_POLL) if message else None
 
 
-def mappings_step_worked(state: BackendState) -> RuleResult:
+def mappings_step_worked(state: FederationState) -> RuleResult:
     failure = state.failure
     if failure is None or not isinstance(failure.plan, MappingPlan | RolePlan):
         return None
     return failed(failure)
 
 
-def mapping_intents_are_recorded(state: BackendState) -> RuleResult:
+def mapping_intents_are_recorded(state: FederationState) -> RuleResult:
     return (
         None
         if covers(state)
@@ -57,14 +63,14 @@ def mapping_intents_are_recorded(state: BackendState) -> RuleResult:
     )
 
 
-def provider_was_created(state: BackendState) -> RuleResult:
+def provider_was_created(state: FederationState) -> RuleResult:
     """The identity provider must exist first, because its description proves who owns the mapping."""
     if (pair := desired_and_observed(state)) is None or pair[0].provider in pair[1].providers:
         return None
     return Waiting("ApplyingMappings", f"identity provider {pair[0].provider} does not exist yet", keep=True)
 
 
-def schema_hold_is_recorded(state: BackendState) -> RuleResult:
+def schema_hold_is_recorded(state: FederationState) -> RuleResult:
     """New rules can make hand-made roles look mapped, so a hold that is not stored first could be lost."""
     is_held = state.objects is not None and isinstance(state.objects.schema_obstacle, HeldChange)
     if not is_held or stored_hold(state.served, REMOVES_ASSIGNMENTS):
@@ -72,7 +78,7 @@ def schema_hold_is_recorded(state: BackendState) -> RuleResult:
     return Waiting("ApplyingMappings", "the hold of the schema version is being recorded", after=0.0)
 
 
-def mapping_is_current(state: BackendState) -> RuleResult:
+def mapping_is_current(state: FederationState) -> RuleResult:
     """Create the mapping or update it in place. An edit never deletes it."""
     if (pair := desired_and_observed(state)) is None or uses_original(state):
         return None
@@ -82,7 +88,7 @@ def mapping_is_current(state: BackendState) -> RuleResult:
     return None if desired.has_mapping_in(objects) else UpdateMapping(desired.mapping, desired.rules, desired.version)
 
 
-def groups_exist(state: BackendState) -> RuleResult:
+def groups_exist(state: FederationState) -> RuleResult:
     """Create missing groups. Groups are never changed or deleted."""
     if (pair := desired_and_observed(state)) is None:
         return None
@@ -90,11 +96,11 @@ def groups_exist(state: BackendState) -> RuleResult:
     return CreateGroups(state.domain_id, missing) if missing else None
 
 
-def no_rule_is_held(state: BackendState) -> RuleResult:
+def no_rule_is_held(state: FederationState) -> RuleResult:
     return outcome_of(held_rules(state), after=OBJECT_POLL)
 
 
-def schema_is_current(state: BackendState) -> RuleResult:
+def schema_is_current(state: FederationState) -> RuleResult:
     obstacle = state.objects.schema_obstacle if state.objects else None
     if not isinstance(obstacle, SchemaRefusal):
         return outcome_of(obstacle, after=_SCHEMA_POLL)
@@ -106,7 +112,7 @@ def schema_is_current(state: BackendState) -> RuleResult:
     return Waiting("MappingSchemaUnsupported", message, after=_SCHEMA_POLL)
 
 
-LOGIN_PREREQUISITES: Final[tuple[Rule, ...]] = (
+LOGIN_PREREQUISITES: Final[Rules[FederationState]] = (
     mappings_step_worked,
     undeclared_roles_are_revoked,  # even if there are no mapping rules
     rules_are_declared,
@@ -119,4 +125,4 @@ LOGIN_PREREQUISITES: Final[tuple[Rule, ...]] = (
     roles_are_granted,
     names_are_resolved,
 )
-MAPPING_RULES: Final[tuple[Rule, ...]] = (*LOGIN_PREREQUISITES, no_rule_is_held, schema_is_current)
+MAPPING_RULES: Final[Rules[FederationState]] = (*LOGIN_PREREQUISITES, no_rule_is_held, schema_is_current)

@@ -10,11 +10,10 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.backend.oidc.variant import metadata_url
+from moorage.keystone.backend.provider.served import ServedFiles
 from moorage.keystone.backend.saml.metadata import sign_on_url
+from moorage.keystone.backend.sign_on.sidecar import FLOWS, REDIRECT_PATH, base_of
 from moorage.keystone.types.federation import Oidc, OidcEndpoints, Saml
-
-from .served import ServedFiles
-from .sidecar import FLOWS, REDIRECT_PATH, base_of
 
 BASIC: Final = "client_secret_basic"
 POST: Final = "client_secret_post"

@@ -8,18 +8,18 @@ from typing import Final
 
 from moorage.core.health import Check, Result
 from moorage.core.listing import join_limited
-from moorage.keystone.backend.holds.mapping_gate import OBJECT_MISSING, missing_objects
 from moorage.keystone.backend.render_inputs import Expired
-from moorage.keystone.backend.state import BackendState
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY, KIND
 
+from .mapping_gate import OBJECT_MISSING, missing_objects
 from .ownership import owned_providers
+from .state import FederationState
 
 _LOGINS: Final = "Logins"
 _MAPPING: Final = "Mapping"
 
 
-def provider_checks(state: BackendState) -> tuple[Check, ...]:
+def provider_checks(state: FederationState) -> tuple[Check, ...]:
     key = state.served.key
     probe_again = f"moorage reconcile {KIND.kind} {key.name} -n {key.namespace}"
     checks = [
@@ -34,7 +34,7 @@ def provider_checks(state: BackendState) -> tuple[Check, ...]:
     return tuple(checks)
 
 
-def _obstacles(state: BackendState) -> Iterator[Check]:
+def _obstacles(state: FederationState) -> Iterator[Check]:
     """Yield the first reason why logins fail, or may fail, although the provider works."""
     was_served = state.served.status.accepted is not None
     is_enabled = _is_enabled(state)
@@ -52,7 +52,7 @@ def _obstacles(state: BackendState) -> Iterator[Check]:
         yield Check(_LOGINS, Result.UNTESTABLE, "WaitingForWebServer", state.web_server_fault)
 
 
-def _mapping_failure(state: BackendState) -> Iterator[Check]:
+def _mapping_failure(state: FederationState) -> Iterator[Check]:
     was_looked_up = state.objects is not None and Result.PENDING not in state.objects.references.values()
     health = state.served.status.health
 
@@ -62,7 +62,7 @@ def _mapping_failure(state: BackendState) -> Iterator[Check]:
         yield Check(_MAPPING, Result.FAILED, OBJECT_MISSING, health.message or "")
 
 
-def _is_enabled(state: BackendState) -> bool | None:
+def _is_enabled(state: FederationState) -> bool | None:
     """During a rename, the previous provider counts too. None means that it is not known."""
     if state.objects is not None:
         return any(provider.enabled for provider in owned_providers(state))

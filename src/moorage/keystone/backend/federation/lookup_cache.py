@@ -12,16 +12,17 @@ from typing import Final, NamedTuple, TypeAlias
 from moorage.core.meta import Key
 from moorage.keystone.backend.markers import is_marked_by
 from moorage.keystone.backend.roles.state import Roles
-from moorage.keystone.backend.state import BackendState, Lookup
+from moorage.keystone.backend.sign_on.objects import FederationObjects
+from moorage.keystone.backend.state import Lookup
 
-from .state import FederationObjects
+from .state import FederationState
 
 OBJECT_TTL: Final = timedelta(seconds=20)
 
 Fingerprint: TypeAlias = tuple[str, ...]
 
 
-def fingerprint_of(state: BackendState) -> Fingerprint:
+def fingerprint_of(state: FederationState) -> Fingerprint:
     """Identify the inputs that must be unchanged for a cached lookup to apply."""
     meta = state.served.metadata
     notes = tuple(f"{name}={value}" for name, value in sorted((meta.annotations or {}).items()))
@@ -30,7 +31,7 @@ def fingerprint_of(state: BackendState) -> Fingerprint:
     return (meta.uid, str(meta.generation), settings, origin, state.identity.url if state.identity else "", *notes)
 
 
-def _has_unmarked_provider(state: BackendState) -> bool:
+def _has_unmarked_provider(state: FederationState) -> bool:
     """An adoption must see the current marker and settings."""
     providers = state.objects.providers.values() if state.objects else ()
     return not all(is_marked_by(provider, state.served) for provider in providers)
@@ -50,14 +51,14 @@ class ObjectCache:
 
     _entries: dict[Key, _Entry] = field(default_factory=dict)
 
-    def get(self, state: BackendState, now: datetime) -> BackendState | None:
+    def get(self, state: FederationState, now: datetime) -> FederationState | None:
         """Return the state with its cached lookup, if there is one."""
         kept = self._entries.get(state.served.key)
         if kept is None or kept.fingerprint != fingerprint_of(state) or now - kept.since > OBJECT_TTL:
             return None
         return replace(state, lookup=kept.lookup, objects=kept.objects, roles=kept.roles)
 
-    def keep(self, state: BackendState, now: datetime) -> None:
+    def keep(self, state: FederationState, now: datetime) -> None:
         """Cache a complete lookup, unless the backend is waiting for a change in Keystone."""
         waiting = state.found is None and (state.adopts or (isinstance(state.lookup, Lookup) and state.lookup.named))
         waiting = waiting or _has_unmarked_provider(state) or bool(state.objects and state.objects.awaits_references)
@@ -66,7 +67,7 @@ class ObjectCache:
                 fingerprint_of(state), now, state.lookup, state.objects, state.roles
             )
 
-    def note(self, state: BackendState) -> None:
+    def note(self, state: FederationState) -> None:
         """Update the entry after a write, without extending its lifetime. Drop it if anything is wrong."""
         kept = self._entries.get(state.served.key)
         objects = state.objects

@@ -9,16 +9,23 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend.sign_on import native_claims
+from moorage.keystone.backend.sign_on.claim_names import (
+    MELLON,
+    OIDC,
+    environ_key,
+    is_key,
+    is_spelled_for_proxy,
+    suggested_key,
+    variable_name,
+)
+from moorage.keystone.backend.sign_on.desired import declared_schema, rules_of
+from moorage.keystone.backend.sign_on.sidecar import server_of
 from moorage.keystone.mapping.engine import Failure, Mapped, login
 from moorage.keystone.mapping.matching import Search, unlimited_search
 from moorage.keystone.mapping.rules import honors_domains, revokes_roles, sets_projects, version_for
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import Saml
-
-from . import native_claims
-from .claim_names import MELLON, OIDC, environ_key, is_key, is_spelled_for_proxy, suggested_key, variable_name
-from .desired import declared_schema, rules_of
-from .sidecar import server_of
 
 _CONTROL: Final = re.compile(r"[\x00-\x1f\x7f]")
 

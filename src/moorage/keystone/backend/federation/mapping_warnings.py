@@ -7,13 +7,12 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Final
 
+from moorage.keystone.backend.sign_on.native_claims import MELLON, OIDC, remote_id_key
 from moorage.keystone.mapping.engine import NAME_MARKER, name_refusal
 from moorage.keystone.mapping.matching import match_entry
 from moorage.keystone.mapping.rules import honors_domains, remote_entry, revokes_roles
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule
-
-from .native_claims import MELLON, OIDC, remote_id_key
 
 _HEADER_KEY: Final = re.compile(r"HTTP_[A-Za-z0-9_-]+")
 _ALWAYS_FORWARDED: Final = frozenset({"IDP", "NAME_ID"})

@@ -1,185 +1,145 @@
-"""Read a backend's federation objects from Keystone.
-
-In the steady state this takes one request each for the provider, protocols, mapping and groups, plus the role
-assignment queries that `roles.lookup` chooses and the lookups of the objects that logins need.
-"""
+"""Read the state of a federated backend."""
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime
 
-from moorage.core.meta import JsonObject
-from moorage.keystone.backend import markers
-from moorage.keystone.backend.adoption.policy import may_adopt
-from moorage.keystone.backend.holds.mapping_gate import references_to_test, with_working_rules
-from moorage.keystone.backend.holds.schema_gate import held_switch
-from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
-from moorage.keystone.backend.state import BackendState
-from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
-from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.federation import IdentityProvider, MappingRules, Protocol
+from moorage.core.health import Check, pending
+from moorage.core.meta import Key
+from moorage.keystone.backend import metrics
+from moorage.keystone.backend.adoption.succession import with_claimed_domain, with_lineage
+from moorage.keystone.backend.caches import shared_cache
+from moorage.keystone.backend.external.connection import tls_of
+from moorage.keystone.backend.fallback import fault_of, may_fall_back, with_held_fault
+from moorage.keystone.backend.observe_files import external_keystone, mount_of, read_inputs, served_files
+from moorage.keystone.backend.observe_keystone import (
+    Subject,
+    can_query,
+    find_domain,
+    is_new_domain,
+    read_state,
+    with_draining,
+    with_fix,
+)
+from moorage.keystone.backend.previous import previous_of
+from moorage.keystone.backend.provider import metadata as documents
+from moorage.keystone.backend.render import project
+from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
+from moorage.keystone.backend.roles.lookup import NameCache
+from moorage.keystone.backend.state import Lookup, own_ids
+from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.external import ExternalKeystone
+from moorage.openstack.identity.client import Identity, IdentityError
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.rules import Unknown
 
-from .desired import DesiredObjects, adoption_of, applied_of, recorded_provider
-from .observe_references import look_up
-from .ownership import foreign_users, owned_providers
-from .state import FederationObjects
+from . import provider_gate, web_server
+from .lookup_cache import ObjectCache
+from .mapping_gate import with_working_rules
+from .observe_objects import with_objects
+from .observe_provider import SecretControls, probe_served, served_endpoints
+from .state import FederationState
+from .status_details import details_of
 
 
-async def with_objects(state: BackendState, identity: Identity, names: NameCache, now: datetime) -> BackendState:
-    """Read everything except the domain. Raises IdentityError if any request fails."""
-    desired = state.desired_objects
-    if desired is None:
+async def observe(ctx: ReconcileContext, subject: Subject, *, monitors: bool) -> FederationState:
+    backend = subject.served
+    inputs, provider = await _with_provider(ctx, backend, read_inputs(ctx, backend), monitors=monitors)
+    cloud = external_keystone(ctx, backend)
+
+    state = read_state(ctx, FederationState, subject, inputs)
+    state = replace(state, provider=provider, details=details_of(ctx, state, subject.obj, inputs))
+    state = with_lineage(_with_fallback(ctx, state, inputs), cloud)
+    metrics.document(backend.key, state.details.document, ctx.now())
+
+    state = await _query(ctx, state)
+    state = await _with_web_server(ctx, state, cloud) if cloud else await with_draining(ctx, state)
+    return with_working_rules(state)
+
+
+def forget(ctx: ReconcileContext, key: Key) -> None:
+    shared_cache(ctx, ObjectCache).forget(key)
+    shared_cache(ctx, SecretControls).pop(key, None)
+    documents.forget(ctx, key)
+
+
+def _with_fallback(ctx: ReconcileContext, state: FederationState, inputs: RenderInputs) -> FederationState:
+    """Substitute the previous settings after a fault, so that the objects in Keystone match the served files."""
+    if state.keystone is None or not may_fall_back(state):
         return state
 
-    providers, mappings = await asyncio.gather(
-        _providers(state, desired, identity), _mappings(state, desired, identity)
+    cause = fault_of(state)
+    previous = previous_of(ctx, state.served, inputs) if cause else None
+    if previous is None or cause is None:
+        return replace(state, mount=replace(state.mount, outdated=served_files(ctx, state.served) is not None))
+
+    desired = project(previous.backend, previous.inputs)
+    document = previous.inputs.document
+    state = replace(
+        state,
+        served=previous.backend,
+        desired=desired,
+        mount=mount_of(ctx, previous.backend, desired),
+        details=replace(state.details, document=document if isinstance(document, Document) else None),
+        keystone=replace(state.keystone, skip_message=""),
+        conflicting=(),
     )
-    protocols = await _protocols(providers, identity)
-    found = FederationObjects(providers, protocols)
-    for mapping in mappings:
-        found = found.with_mapping(mapping)
-
-    found = replace(found, original=await _original(state, desired, found, identity))
-    if replaced := await _replaced_mapping(state, desired, found, identity):
-        found = replace(found, versions={**found.versions, replaced.id: replaced.version})
-
-    if not state.terminating:
-        found = replace(found, references=await look_up(state, identity, references_to_test(state)))
-
-    state = with_working_rules(replace(state, objects=found))
-    if not state.terminating and (held := await held_switch(state, identity)):
-        found = replace(found, schema_obstacle=held)
-        state = replace(state, objects=found)
-
-    desired = state.desired_objects or desired  # the rules depend on the observed schema version
-    found = replace(found, users=await _users(state, desired, found.mappings, identity))
-    if state.terminating:
-        return replace(state, objects=found)
-
-    groups = await _groups(state, desired, identity)
-    roles = await observe_roles(state, identity, state.assignments, groups, names, now)
-    taken_by = await _recheck_remote_id(state, desired, identity)
-    return replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
+    return with_held_fault(state, cause, inputs)
 
 
-async def _providers(
-    state: BackendState, desired: DesiredObjects, identity: Identity
-) -> Mapping[str, IdentityProvider]:
-    names = [desired.provider, *(item.name for item in applied_of(state.served).identity_providers)]
-    found = await asyncio.gather(*(identity.federation.provider(name) for name in dict.fromkeys(names)))
-    return {item.id: item for item in found if item}
+async def _query(ctx: ReconcileContext, state: FederationState) -> FederationState:
+    identity = state.identity
+    if identity is None or not can_query(state):
+        return state
+
+    cache = shared_cache(ctx, ObjectCache)
+    if not state.terminating and (known := cache.get(state, ctx.now())):
+        return known
+
+    try:
+        state = replace(state, lookup=await _domain(state, identity))
+        state = await with_objects(state, identity, shared_cache(ctx, NameCache), ctx.now())
+    except IdentityError as error:
+        cache.forget(state.served.key)
+        return replace(state, lookup=Unknown(with_fix(state, error)), objects=None)
+
+    cache.keep(state, ctx.now())
+    return state
 
 
-async def _mappings(state: BackendState, desired: DesiredObjects, identity: Identity) -> list[MappingRules]:
-    names = [desired.mapping, *(item.mapping for item in applied_of(state.served).identity_providers)]
-    found = await asyncio.gather(*(identity.federation.mapping(name) for name in dict.fromkeys(names)))
-    return [item for item in found if item]
+async def _domain(state: FederationState, identity: Identity) -> Lookup:
+    if not is_new_domain(state):
+        return await find_domain(state, identity, follows_rename=state.is_external)
+
+    named = await identity.domain_named(state.domain_name)
+    is_own = named is not None and named.id in own_ids(state.served)
+    return with_claimed_domain(state, Lookup(named if is_own else None, named))
 
 
-async def _original(
-    state: BackendState, desired: DesiredObjects, found: FederationObjects, identity: Identity
-) -> MappingRules | None:
-    provider = found.providers.get(desired.provider)
-    if markers.is_marked_by(provider, state.served) or recorded_provider(state.served, desired.provider):
-        adopted = adoption_of(state.served)
-        id = adopted.mapping if adopted else None
-    else:
-        protocol = found.protocol(desired.provider, desired.protocol)
-        id = protocol.mapping_id if protocol else None
+async def _with_provider(
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs, *, monitors: bool
+) -> tuple[RenderInputs, tuple[Check, ...]]:
+    """Probe a federated backend's changes, and its served endpoints."""
+    served = served_endpoints(ctx, backend, inputs)
+    inputs = await provider_gate.gated(ctx, backend, inputs, served)
+    if not served or not monitors:
+        return inputs, ()
 
-    if id is None:
-        return None
-    if id in found.mappings:
-        return MappingRules(id, found.mappings[id], found.versions[id])
-    return await identity.federation.mapping(id)
+    results = await probe_served(ctx, backend, (item for item in served.values() if item.is_monitored))
+    if served_endpoints(ctx, backend, inputs) != served:  # the files were replaced during the probes
+        return inputs, tuple(pending(role.value) for role in results)
+    return inputs, tuple(results.values())
 
 
-async def _replaced_mapping(
-    state: BackendState, desired: DesiredObjects, found: FederationObjects, identity: Identity
-) -> MappingRules | None:
-    """Return the mapping that the protocol uses until it moves to the backend's own."""
-    protocol = found.protocol(desired.provider, desired.protocol)
-    if protocol is None or protocol.mapping_id == desired.mapping:
-        return None
-    if found.original and found.original.id == protocol.mapping_id:
-        return found.original
-    if desired.mapping in found.mappings and not may_adopt(state.served):
-        return None  # someone pointed the protocol elsewhere
-    return await identity.federation.mapping(protocol.mapping_id)
-
-
-async def _protocols(providers: Iterable[str], identity: Identity) -> Mapping[str, tuple[Protocol, ...]]:
-    names = list(providers)
-    found = await asyncio.gather(*(identity.federation.protocols(name) for name in names))
-    return dict(zip(names, found, strict=True))
-
-
-async def _users(
-    state: BackendState, desired: DesiredObjects, mappings: Mapping[str, Sequence[JsonObject]], identity: Identity
-) -> Mapping[str, str]:
-    """Find foreign protocols that use a mapping about to be changed or deleted.
-
-    Keystone lists protocols only per provider, so this queries every provider and runs only when needed.
-    """
-    names = [id for id in mappings if _will_change(state, desired, id)]
-    if not names:
-        return {}
-    everyone = await _protocols([item.id for item in await identity.federation.providers()], identity)
-    found = {id: foreign_users(state, id, everyone) for id in names}
-    return {id: user for id, user in found.items() if user}
-
-
-def _will_change(state: BackendState, desired: DesiredObjects, id: str) -> bool:
-    """Whether the mapping is about to be deleted, or overwritten by adoption."""
-    if id != desired.mapping or (state.terminating and state.is_external):
-        return True
-    if state.terminating:  # irrelevant until logins are disabled and the files are unmounted
-        return not state.mount.carries and not any(item.enabled for item in owned_providers(state))
-
-    is_current = state.objects is not None and desired.has_mapping_in(state.objects)
-    return bool(may_adopt(state.served) or adoption_of(state.served)) and not is_current
-
-
-async def _groups(state: BackendState, desired: DesiredObjects, identity: Identity) -> Mapping[str, str]:
-    """Return the IDs of existing declared and recorded groups, by the backend's spelling of their names."""
-    if state.found is None:
-        return {}
-    names = [group.name for group in desired.groups] + [group.name for group in applied_of(state.served).groups]
-    if not names:
-        return {}
-    found = await identity.access.groups(state.found.id)
-    kept = {}
-    for name in dict.fromkeys(names):
-        if id := found.get(name) or await _in_other_case(state, identity, name, found):
-            kept[name] = id
-    return kept
-
-
-async def _in_other_case(state: BackendState, identity: Identity, name: str, found: Mapping[str, str]) -> str:
-    """Only Keystone knows whether its database takes another spelling for the same group."""
-    same = [id for other, id in found.items() if other.lower() == name.lower()]
-    for record in applied_of(state.served).groups:
-        if record.name == name and record.id and record.id in same:
-            return record.id
-
-    return await identity.access.group(state.domain_id, name) if same else ""
-
-
-async def _recheck_remote_id(state: BackendState, desired: DesiredObjects, identity: Identity) -> str:
-    """Look up who has the remote ID, but only if the last reconcile found it taken."""
-    stored = state.stored(FEDERATION_OBJECTS_READY)
-    if stored is None or stored.reason != "RemoteIDTaken":
-        return ""
-    return await remote_id_owner(state, desired, identity)
-
-
-async def remote_id_owner(state: BackendState, desired: DesiredObjects, identity: Identity) -> str:
-    """Return the foreign identity provider that has the desired remote ID, or ""."""
-    own = {desired.provider, *(item.name for item in applied_of(state.served).identity_providers)}
-    for provider in await identity.federation.providers():
-        if desired.remote_id in provider.remote_ids and provider.id not in own:
-            return provider.id
-    return ""
+async def _with_web_server(
+    ctx: ReconcileContext, state: FederationState, keystone: ExternalKeystone
+) -> FederationState:
+    """Add why the cloud cannot serve a federated backend's logins yet."""
+    document = state.details.document
+    desired = state.desired_objects
+    if state.terminating or not isinstance(document, Document):
+        return state
+    tls = tls_of(ctx, keystone)
+    if isinstance(tls, Fault):
+        return replace(state, web_server_fault=tls.message)
+    return replace(state, web_server_fault=await web_server.fault(ctx.http.guarded, keystone, tls, desired, document))

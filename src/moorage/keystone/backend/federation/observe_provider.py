@@ -11,29 +11,33 @@ from typing import Final, TypeAlias
 from moorage.core.cluster_domain import is_cluster_local
 from moorage.core.health import Check
 from moorage.core.meta import Key
-from moorage.keystone.backend.caches import caches_of
+from moorage.keystone.backend.caches import shared_cache
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 from moorage.keystone.backend.observe_files import mount_of, served_files
 from moorage.keystone.backend.oidc.variant import client_files
+from moorage.keystone.backend.provider.authorities import served_authorities
+from moorage.keystone.backend.provider.served import ServedFiles
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, KEYSTONES
 from moorage.keystone.backend.render import project
 from moorage.keystone.backend.render_inputs import STAND_IN, Document, RenderInputs
+from moorage.keystone.backend.sign_on.sidecar import federated
 from moorage.keystone.backend.variant import Skip
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Credential
 from moorage.runtime.probes import Probe
 
-from .authorities import served_authorities
 from .endpoints import Endpoint, Role, oidc_endpoints, saml_endpoints
-from .probe import not_possible, probe
-from .served import ServedFiles
-from .sidecar import federated
+from .probe import Controls, not_possible, probe
 
 Endpoints: TypeAlias = dict[Role, Endpoint]
 Results: TypeAlias = dict[Role, Check]
 
 _DECLARED: Final = "Declared"
+
+
+class SecretControls(dict[Key, Controls]):
+    """The results of each backend's requests with a wrong secret."""
 
 
 def declared_endpoints(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Endpoints:
@@ -109,7 +113,7 @@ def _probe(ctx: ReconcileContext, backend: KeystoneIdentityBackend, endpoint: En
     resource = EXTERNAL_KEYSTONES if reference.is_external else KEYSTONES
     keystone = resource, Key(backend.metadata.namespace, reference.name)
 
-    run = partial(probe, ctx.http, endpoint, caches_of(ctx).secret_controls.setdefault(backend.key, {}))
+    run = partial(probe, ctx.http, endpoint, shared_cache(ctx, SecretControls).setdefault(backend.key, {}))
     return Probe(endpoint.role.value, run, endpoint, endpoint.url, also_enqueues=(keystone,))
 
 

@@ -6,14 +6,17 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from moorage.core.health import Result
-from moorage.keystone.backend.roles.desired import group_names
-from moorage.keystone.backend.state import BackendState
+from moorage.keystone.backend.assignments import group_names
 from moorage.keystone.mapping.references import Reference
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, IdentityError
 
+from .state import FederationState
 
-async def look_up(state: BackendState, identity: Identity, references: Iterable[Reference]) -> dict[Reference, Result]:
+
+async def look_up(
+    state: FederationState, identity: Identity, references: Iterable[Reference]
+) -> dict[Reference, Result]:
     """An object passes if it exists, or if this backend creates it."""
     domains_first = sorted(references, key=lambda item: item.kind != "domain")
     roles = [item.name for item in domains_first if item.kind == "role"]
@@ -24,7 +27,7 @@ async def look_up(state: BackendState, identity: Identity, references: Iterable[
 
 @dataclass
 class _Finder:
-    state: BackendState
+    state: FederationState
     identity: Identity
     needed_roles: list[str]
     global_roles: dict[str, str] | None = None

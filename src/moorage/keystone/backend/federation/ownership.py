@@ -8,30 +8,31 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from moorage.keystone.backend.adoption.changes import held_adoption, mapping_changes
+from moorage.keystone.backend.adoption.changes import held_adoption
 from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.effects import are_equivalent
 from moorage.keystone.backend.markers import KEPT, origin_of, owner_of
-from moorage.keystone.backend.state import BackendState
+from moorage.keystone.backend.sign_on.desired import DesiredObjects, adoption_of, mapping_of, recorded_provider
+from moorage.keystone.backend.sign_on.objects import FederationObjects
+from moorage.keystone.backend.sign_on.sidecar import is_registrable
 from moorage.keystone.mapping.rules import SCHEMA_1, revokes_roles
 from moorage.keystone.types.backend import ADOPT
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
-from .desired import DesiredObjects, adoption_of, mapping_of, recorded_provider
-from .sidecar import is_registrable
-from .state import FederationObjects
+from .changes import mapping_changes
+from .state import FederationState
 
 ADOPTION: Final = f'; to take it over, annotate this backend with {ADOPT}="true"'
 
 
-def desired_and_observed(state: BackendState) -> tuple[DesiredObjects, FederationObjects] | None:
+def desired_and_observed(state: FederationState) -> tuple[DesiredObjects, FederationObjects] | None:
     """Return the desired and observed objects, or None if Keystone was not queried."""
-    if state.desired_objects is None or state.objects is None:
+    if state.objects is None:
         return None
     return state.desired_objects, state.objects
 
 
-def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
+def is_owned(state: FederationState, provider: IdentityProvider) -> bool:
     """Whether the provider has the backend's marker, or is in its domain and recorded, inherited or adopted."""
     if f"uid {state.served.metadata.uid}" in provider.description:
         return True
@@ -42,7 +43,7 @@ def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
     return is_inherited(state, provider) or _adopts(state)
 
 
-def is_inherited(state: BackendState, provider: IdentityProvider) -> bool:
+def is_inherited(state: FederationState, provider: IdentityProvider) -> bool:
     """Whether a predecessor left the provider, as it does when it is deleted together with its Keystone."""
     if state.is_external:
         return False  # the marker may be that of a running installation
@@ -50,7 +51,7 @@ def is_inherited(state: BackendState, provider: IdentityProvider) -> bool:
         return False
 
     owner = owner_of(provider)
-    if owner is None or state.desired_objects is None:
+    if owner is None:
         return False
     if (owner.namespace, owner.name) != (state.served.metadata.namespace, state.name):
         return False
@@ -64,7 +65,7 @@ def is_inherited(state: BackendState, provider: IdentityProvider) -> bool:
     return not any(mapping_changes(state))
 
 
-def _adopts(state: BackendState) -> bool:
+def _adopts(state: FederationState) -> bool:
     """On a deployed Keystone the annotation is enough, so that a provider without its sidecar is disabled at once.
 
     Adoption is suspended while a foreign protocol uses the mapping, or user IDs would change.
@@ -74,17 +75,17 @@ def _adopts(state: BackendState) -> bool:
 
     desired = state.desired_objects
     objects = state.objects
-    contested = desired is not None and objects is not None and desired.mapping in objects.users
+    contested = objects is not None and desired.mapping in objects.users
     return may_adopt(state.served) and not contested
 
 
-def owned_providers(state: BackendState) -> Iterator[IdentityProvider]:
+def owned_providers(state: FederationState) -> Iterator[IdentityProvider]:
     """Yield the backend's identity providers, including those left by a rename."""
     found = state.objects.providers.values() if state.objects else ()
     return (provider for provider in found if is_owned(state, provider))
 
 
-def owns_mapping(state: BackendState, provider: str, id: str) -> bool:
+def owns_mapping(state: FederationState, provider: str, id: str) -> bool:
     """A mapping cannot carry a marker. It follows its provider, which is created only if the mapping is absent."""
     beside = state.objects.providers.get(provider) if state.objects else None
     if beside is not None:
@@ -93,7 +94,7 @@ def owns_mapping(state: BackendState, provider: str, id: str) -> bool:
     return (record is not None and record.mapping == id) or (may_adopt(state.served) and not state.terminating)
 
 
-def ownership_conflict(state: BackendState) -> str:
+def ownership_conflict(state: FederationState) -> str:
     """Describe a foreign object that has one of the desired names, or return ""."""
     if (pair := desired_and_observed(state)) is None:
         return ""
@@ -125,7 +126,7 @@ def ownership_conflict(state: BackendState) -> str:
     return ""
 
 
-def _owns_protocol(state: BackendState, desired: DesiredObjects, protocol: Protocol) -> bool:
+def _owns_protocol(state: FederationState, desired: DesiredObjects, protocol: Protocol) -> bool:
     record = recorded_provider(state.served, desired.provider)
     known = record is not None and protocol.id in record.protocols
     adopted = adoption_of(state.served)
@@ -134,13 +135,13 @@ def _owns_protocol(state: BackendState, desired: DesiredObjects, protocol: Proto
     return protocol.mapping_id == desired.mapping or known or may_adopt(state.served)
 
 
-def is_declared(state: BackendState, provider: str, protocol: Protocol) -> bool:
+def is_declared(state: FederationState, provider: str, protocol: Protocol) -> bool:
     """Whether the backend declares or once declared this protocol of a provider that it owns."""
     record = recorded_provider(state.served, provider)
     desired = state.desired_objects
     if record is not None and protocol.id in record.protocols:
         return True
-    if desired is not None and protocol.id == desired.protocol and _owns_protocol(state, desired, protocol):
+    if protocol.id == desired.protocol and _owns_protocol(state, desired, protocol):
         return True
 
     # A protocol is recorded only after its creation, and may have been renamed since.
@@ -148,17 +149,17 @@ def is_declared(state: BackendState, provider: str, protocol: Protocol) -> bool:
     return unrecorded and protocol.mapping_id == mapping_of(provider)
 
 
-def other_protocols(state: BackendState, provider: str) -> tuple[str, ...]:
+def other_protocols(state: FederationState, provider: str) -> tuple[str, ...]:
     found = state.objects.protocols.get(provider, ()) if state.objects else ()
     return tuple(sorted(item.id for item in found if not is_declared(state, provider, item)))
 
 
-def is_shared(state: BackendState, provider: str) -> bool:
+def is_shared(state: FederationState, provider: str) -> bool:
     """Whether the cloud's own web server may serve other logins through the provider, so that it must stay enabled."""
     return state.is_external and bool(other_protocols(state, provider))
 
 
-def uses_original(state: BackendState) -> bool:
+def uses_original(state: FederationState) -> bool:
     """Whether an adopted protocol keeps its mapping, because the backend declares the same rules, schema and issuer."""
     adopted = adoption_of(state.served)
     if adopted is None or (pair := desired_and_observed(state)) is None:
@@ -177,26 +178,26 @@ def uses_original(state: BackendState) -> bool:
     return any(are_equivalent(objects.original.rules, rules) for rules in (desired.declared_rules, desired.rules))
 
 
-def foreign_users(state: BackendState, mapping: str, protocols: Mapping[str, Iterable[Protocol]]) -> str:
+def foreign_users(state: FederationState, mapping: str, protocols: Mapping[str, Iterable[Protocol]]) -> str:
     """Describe a foreign protocol that uses the mapping, or return ""."""
     desired = state.desired_objects
     for provider, found in protocols.items():
         record = recorded_provider(state.served, provider)
-        ours = record is not None or (desired is not None and provider == desired.provider)
+        ours = record is not None or (provider == desired.provider)
         for item in found:
             if item.mapping_id == mapping and not (ours and is_declared(state, provider, item)):
                 return f"protocol {item.id} of identity provider {provider}"
     return ""
 
 
-def is_enabled(state: BackendState) -> bool:
+def is_enabled(state: FederationState) -> bool:
     if (pair := desired_and_observed(state)) is None:
         return False
     provider = pair[1].providers.get(pair[0].provider)
     return provider is not None and provider.enabled
 
 
-def is_up_to_date(state: BackendState) -> bool:
+def is_up_to_date(state: FederationState) -> bool:
     """Whether the provider is enabled and has the declared protocol, mapping and remote ID."""
     if (pair := desired_and_observed(state)) is None or not is_enabled(state):
         return False
@@ -208,7 +209,7 @@ def is_up_to_date(state: BackendState) -> bool:
     return has_id and objects.protocol(desired.provider, desired.protocol) == protocol_of(state, desired)
 
 
-def protocol_of(state: BackendState, desired: DesiredObjects) -> Protocol:
+def protocol_of(state: FederationState, desired: DesiredObjects) -> Protocol:
     """An adopted protocol keeps whatever remote ID attribute the cloud's owner gives it."""
     objects = state.objects or FederationObjects()
     found = objects.protocol(desired.provider, desired.protocol) if adoption_of(state.served) else None
@@ -216,7 +217,7 @@ def protocol_of(state: BackendState, desired: DesiredObjects) -> Protocol:
     return Protocol(desired.protocol, mapping, found.remote_id_attribute if found else desired.attribute)
 
 
-def renamed_providers(state: BackendState) -> Iterator[IdentityProvider]:
+def renamed_providers(state: FederationState) -> Iterator[IdentityProvider]:
     """Yield the providers left by a rename."""
-    name = state.desired_objects.provider if state.desired_objects else ""
+    name = state.desired_objects.provider
     return (provider for provider in owned_providers(state) if provider.id != name)

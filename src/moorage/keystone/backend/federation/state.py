@@ -1,212 +1,88 @@
-"""The observed federation objects of a backend, and the plans that change them."""
+"""The observed state of an OIDC or SAML backend."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, TypeAlias
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING
 
-from moorage.core.edits import HeldChange
-from moorage.core.health import Result
-from moorage.core.meta import JsonObject
-from moorage.keystone.mapping.references import Reference
-from moorage.openstack.identity.federation import MappingRules
+from moorage.core.health import Check
+from moorage.keystone.backend.render_inputs import Document
+from moorage.keystone.backend.sign_on.desired import DesiredObjects, desired_objects_of
+from moorage.keystone.backend.sign_on.objects import FederationObjects
+from moorage.keystone.backend.state import STUCK_SECONDS, BackendState
+from moorage.keystone.types.backend import FINALIZER
 
 if TYPE_CHECKING:
-    from moorage.openstack.identity.federation import IdentityProvider, Protocol
+    from moorage.openstack.identity.client import Domain
+    from moorage.openstack.identity.federation import IdentityProvider
 
 
 @dataclass(frozen=True, slots=True)
-class SchemaRefusal:
-    """Keystone's error for a mapping of schema 3.0."""
+class StatusDetails:
+    """Informational status of a federated backend.
 
-    why: str
+    Args:
+        sp_metadata: name of the service provider metadata Secret, once it exists.
+        sp_expiry: RFC 3339 expiry of the service provider certificate, if known.
+        cautions: warnings about the mapping rules.
+    """
+
+    document: Document | None = None
+    sp_metadata: str = ""
+    sp_expiry: str = ""
+    cautions: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
-class FederationObjects:
-    """The desired and recorded objects that exist in Keystone.
+class FederationState(BackendState):
+    """The state of one reconcile.
 
     Args:
-        protocols: by identity provider ID.
-        mappings: rules by mapping ID.
-        taken_by: the foreign provider that has the desired remote ID, if any.
-        users: for each mapping about to be changed or deleted, a foreign protocol that uses it.
-        original: the mapping of a protocol that is about to be adopted, or the one that it had at its adoption.
-        released: the providers that this reconcile left in Keystone without a marker.
-        versions: the schema versions of `mappings` and of the mapping that they replace, by ID.
-        schema_obstacle: why the mapping keeps its schema version instead of switching to 3.0.
-        references: the lookups of the objects that the rules name.
+        objects: None if Keystone was not queried.
+        provider: the probe results of the served endpoints.
+        web_server_fault: why an ExternalKeystone cannot serve the logins.
     """
 
-    providers: Mapping[str, IdentityProvider] = field(default_factory=dict)
-    protocols: Mapping[str, tuple[Protocol, ...]] = field(default_factory=dict)
-    mappings: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict, repr=False)
-    taken_by: str = ""
-    users: Mapping[str, str] = field(default_factory=dict)
-    original: MappingRules | None = None
-    released: tuple[str, ...] = ()
-    versions: Mapping[str, str] = field(default_factory=dict)
-    schema_obstacle: HeldChange | SchemaRefusal | None = None
-    references: Mapping[Reference, Result] = field(default_factory=dict)
+    objects: FederationObjects | None = None
+    details: StatusDetails = StatusDetails()
+    provider: tuple[Check, ...] = ()
+    web_server_fault: str = ""
+
+    creates_groups = True
+    teardown_failure = "FederationTeardownFailed"
+
+    @cached_property
+    def desired_objects(self) -> DesiredObjects:
+        desired = desired_objects_of(self.served, self.objects)
+        assert desired is not None, "only a federated backend has this state"
+        return desired
 
     @property
-    def awaits_references(self) -> bool:
-        return any(result in (Result.FAILED, Result.PENDING) for result in self.references.values())
+    def declared_provider(self) -> IdentityProvider | None:
+        return self.objects.providers.get(self.desired_objects.provider) if self.objects else None
 
-    def with_provider(self, provider: IdentityProvider) -> FederationObjects:
-        protocols = {provider.id: (), **self.protocols}
-        return replace(self, providers={**self.providers, provider.id: provider}, protocols=protocols, taken_by="")
+    @property
+    def marked_object(self) -> IdentityProvider | None:
+        return self.declared_provider
 
-    def without_provider(self, id: str) -> FederationObjects:
-        return replace(self, providers=_without(self.providers, id), protocols=_without(self.protocols, id))
+    @property
+    def deleted_objects(self) -> str:
+        return "the federation objects"
 
-    def with_protocol(self, provider: str, protocol: Protocol) -> FederationObjects:
-        others = [item for item in self.protocols.get(provider, ()) if item.id != protocol.id]
-        return replace(self, protocols={**self.protocols, provider: (*others, protocol)})
+    @property
+    def recovery_hint(self) -> str:
+        if self.deletion_age < STUCK_SECONDS:
+            return "It will be retried"
+        return f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
 
-    def without_protocol(self, provider: str, id: str) -> FederationObjects:
-        left = tuple(item for item in self.protocols.get(provider, ()) if item.id != id)
-        return replace(self, protocols={**self.protocols, provider: left})
+    def was_looked_up(self, _group: str, /) -> bool:
+        return self.objects is not None
 
-    def with_mapping(self, mapping: MappingRules) -> FederationObjects:
-        return replace(
-            self,
-            mappings={**self.mappings, mapping.id: mapping.rules},
-            versions={**self.versions, mapping.id: mapping.version},
-            original=mapping if self.original and self.original.id == mapping.id else self.original,
-        )
+    def objects_to_change(self) -> Iterator[tuple[str, Domain | IdentityProvider | None]]:
+        yield from super().objects_to_change()
 
-    def without_mapping(self, id: str) -> FederationObjects:
-        return replace(self, mappings=_without(self.mappings, id), versions=_without(self.versions, id))
-
-    def protocol(self, provider: str, id: str) -> Protocol | None:
-        return next((item for item in self.protocols.get(provider, ()) if item.id == id), None)
-
-    def mapping_in_use(self, provider: str, protocol: str) -> MappingRules | None:
-        """Return the protocol's mapping, if that is the backend's own or the adopted one."""
-        found = self.protocol(provider, protocol)
-        id = found.mapping_id if found else ""
-        if id in self.mappings:
-            return MappingRules(id, self.mappings[id], self.versions.get(id, ""))
-        return self.original if self.original and self.original.id == id else None
-
-
-def _without(items: Mapping[str, Any], name: str) -> dict[str, Any]:
-    return {key: item for key, item in items.items() if key != name}
-
-
-# --- plans
-
-
-@dataclass(frozen=True, slots=True)
-class CreateProvider:
-    """Create a disabled identity provider."""
-
-    provider: IdentityProvider
-
-
-@dataclass(frozen=True, slots=True)
-class UpdateProvider:
-    """Update the fields in `changes`. `what` names them in the event."""
-
-    id: str
-    changes: Mapping[str, Any]
-    what: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class DisableProvider:
-    """Stop logins through an identity provider. `why` appears in the event."""
-
-    id: str
-    why: str
-    remote_ids: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True, slots=True)
-class EnableProvider:
-    id: str
-
-
-@dataclass(frozen=True, slots=True)
-class DeleteProvider:
-    id: str
-
-
-@dataclass(frozen=True, slots=True)
-class ReleaseProvider:
-    """Remove the marker, and stop tracking the provider."""
-
-    id: str
-
-
-@dataclass(frozen=True, slots=True)
-class CreateMapping:
-    id: str
-    rules: Sequence[JsonObject]
-    version: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class UpdateMapping:
-    id: str
-    rules: Sequence[JsonObject]
-    version: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class DeleteMapping:
-    id: str
-
-
-@dataclass(frozen=True, slots=True)
-class RetainMapping:
-    """Stop tracking a mapping that the foreign protocol `user` still uses. Nothing is written."""
-
-    id: str
-    user: str
-
-
-@dataclass(frozen=True, slots=True)
-class CreateProtocol:
-    provider: str
-    protocol: Protocol
-
-
-@dataclass(frozen=True, slots=True)
-class UpdateProtocol:
-    provider: str
-    protocol: Protocol
-
-
-@dataclass(frozen=True, slots=True)
-class DeleteProtocol:
-    provider: str
-    id: str
-
-
-@dataclass(frozen=True, slots=True)
-class CreateGroups:
-    """Create groups from pairs of name and description."""
-
-    domain: str
-    groups: tuple[tuple[str, str | None], ...]
-
-
-MappingPlan: TypeAlias = CreateMapping | UpdateMapping | CreateGroups
-"""Plans whose failures appear in MappingsReady rather than FederationObjectsReady."""
-ObjectPlan: TypeAlias = (
-    CreateProvider
-    | UpdateProvider
-    | DisableProvider
-    | EnableProvider
-    | DeleteProvider
-    | ReleaseProvider
-    | DeleteMapping
-    | RetainMapping
-    | CreateProtocol
-    | UpdateProtocol
-    | DeleteProtocol
-    | MappingPlan
-)
+        provider = self.declared_provider
+        if provider and provider.domain_id == self.domain_id:  # Keystone cannot move one from another domain
+            yield f"identity provider {provider.id}", provider

@@ -2,31 +2,24 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from cryptography import x509
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend import conflicts
-from moorage.keystone.backend.reference import keystone_id
+from moorage.keystone.backend.reference import BY_KEYSTONE, keystone_id
 from moorage.keystone.backend.render_inputs import Document, RenderInputs
 from moorage.keystone.backend.saml.variant import pair_secret
-from moorage.keystone.backend.state import BackendState, StatusDetails
+from moorage.keystone.backend.sign_on.sidecar import METADATA_SUFFIX
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
 
-from .sidecar import METADATA_SUFFIX
-
-BY_KEYSTONE: Final = "backend-by-keystone"
-"""Index of backends by `keystone_id`."""
+from .state import FederationState, StatusDetails
 
 
-def details_of(ctx: ReconcileContext, state: BackendState, obj: JsonObject, inputs: RenderInputs) -> StatusDetails:
+def details_of(ctx: ReconcileContext, state: FederationState, obj: JsonObject, inputs: RenderInputs) -> StatusDetails:
     backend = state.served
-    if state.desired_objects is None:
-        return StatusDetails()
     return StatusDetails(
         document=inputs.document if isinstance(inputs.document, Document) else None,
         sp_metadata=_sp_metadata(ctx, backend),

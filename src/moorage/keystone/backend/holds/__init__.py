@@ -1,1 +1,1 @@
-"""Keep serving a backend's previous settings while the declared ones are held back."""
+"""Holds that follow from the spec alone."""

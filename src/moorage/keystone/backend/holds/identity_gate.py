@@ -12,18 +12,17 @@ from typing import Final, NamedTuple
 from pydantic import ValidationError
 
 from moorage.core.edits import Edit, HeldChange, held_edits, is_forced, revision_of
+from moorage.keystone.backend.assignments import narrowed_groups
+from moorage.keystone.backend.causes import PROVIDER_REJECTS, TEST_INCONCLUSIVE, UNREADABLE_OPTION
 from moorage.keystone.backend.edits import id_sources, identity_edits, renames
-from moorage.keystone.backend.federation.sidecar import federated, provider_name
 from moorage.keystone.backend.ldap.options import unreadable
-from moorage.keystone.backend.roles.desired import narrowed_groups
+from moorage.keystone.backend.sign_on.sidecar import federated, provider_name
 from moorage.keystone.types.backend import (
     FEDERATION_OBJECTS_READY,
     Accepted,
     KeystoneIdentityBackend,
     Spec,
 )
-
-from .causes import PROVIDER_REJECTS, TEST_INCONCLUSIVE, UNREADABLE_OPTION
 
 _NEVER_HELD: Final = ("keystone_ref", "domain", "type", "on_delete")
 _AFTER_PROBE: Final = (PROVIDER_REJECTS, TEST_INCONCLUSIVE)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from moorage.keystone.backend.assignments import narrowed_groups
 from moorage.keystone.backend.effects import Effect, of_rules
-from moorage.keystone.backend.federation.desired import desired_objects_of
-from moorage.keystone.backend.federation.sidecar import federated
-from moorage.keystone.backend.roles.desired import narrowed_groups
+from moorage.keystone.backend.sign_on.desired import desired_objects_of
+from moorage.keystone.backend.sign_on.sidecar import federated
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
 

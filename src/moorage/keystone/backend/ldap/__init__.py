@@ -1,1 +1,1 @@
-"""LDAP backends: options, rendering and the directory probe."""
+"""Check, render and probe LDAP settings."""

@@ -10,7 +10,7 @@ from typing import Final, Literal
 
 from moorage.core.edits import FORCE_ROLLOUT, Edit, HeldChange, held_edits
 from moorage.core.health import PROBE_AT as PROBE_AT
-from moorage.keystone.backend.holds import causes
+from moorage.keystone.backend import causes
 
 DIRECTORY_CHECK: Final = "Directory"
 LOOKUP_CHECK: Final = "KeystoneLookup"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.keystone.backend.federation import claim_names, native_claims
 from moorage.keystone.backend.render_inputs import Document
+from moorage.keystone.backend.sign_on import claim_names, native_claims
 from moorage.keystone.backend.variant import Skip
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingRule, Oidc, OidcEndpoints, OidcIntrospection

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final, TypeAlias
 from urllib.parse import urlsplit
 
-from moorage.keystone.backend.federation.sidecar import FLOWS
 from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
+from moorage.keystone.backend.sign_on.sidecar import FLOWS
 from moorage.keystone.types.federation import OidcEndpoints
 
 Json: TypeAlias = "dict[str, Json] | list[Json] | str | int | float | bool | None"

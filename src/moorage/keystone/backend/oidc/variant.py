@@ -11,9 +11,11 @@ from urllib.parse import quote
 
 from moorage.core.urls import url_fault
 from moorage.keystone.backend.ca_bundles import UnusableBundle, certificates
-from moorage.keystone.backend.federation import native_claims, remote_id_variables
-from moorage.keystone.backend.federation import sidecar as federation
-from moorage.keystone.backend.federation.admission import (
+from moorage.keystone.backend.field_checks import fixed_keys
+from moorage.keystone.backend.render_inputs import Document, RenderInputs
+from moorage.keystone.backend.sign_on import native_claims, remote_id_variables
+from moorage.keystone.backend.sign_on import sidecar as federation
+from moorage.keystone.backend.sign_on.admission import (
     check_called,
     check_embedded,
     check_fetched,
@@ -21,9 +23,7 @@ from moorage.keystone.backend.federation.admission import (
     check_provider_name,
     check_url,
 )
-from moorage.keystone.backend.federation.sidecar import PublicUrl, SidecarPart
-from moorage.keystone.backend.field_checks import fixed_keys
-from moorage.keystone.backend.render_inputs import Document, RenderInputs
+from moorage.keystone.backend.sign_on.sidecar import PublicUrl, SidecarPart
 from moorage.keystone.backend.variant import (
     Rendered,
     RequiredSecret,

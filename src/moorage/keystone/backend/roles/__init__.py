@@ -1,1 +1,1 @@
-"""Role assignments of a backend's groups, for every backend type."""
+"""The role assignments of a backend's groups."""

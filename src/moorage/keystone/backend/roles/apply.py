@@ -6,42 +6,42 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
-from moorage.keystone.backend.state import BackendState, Failure, Plan
+from moorage.keystone.backend.plan import Failure, Plan
+from moorage.keystone.backend.state import State
 from moorage.openstack.identity.access import Grant
 from moorage.openstack.identity.client import Identity, IdentityError, NotFound
-from moorage.openstack.identity.errors import ServerFailed
-from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .backoff import may_be_failed_bind, note_failure
 from .state import GrantRoles, RevokeRoles, RolePlan
 
 Item = TypeVar("Item")
+Send: TypeAlias = Callable[[Iterable[Grant], Callable[[Grant], Awaitable[None]]], Awaitable[IdentityError | None]]
+"""Makes a request for each grant, and returns the first error."""
 
 
-async def perform(ctx: ReconcileContext, state: BackendState, identity: Identity, plan: RolePlan) -> BackendState:
+async def perform(state: State, identity: Identity, plan: RolePlan, send: Send) -> State:
     if isinstance(plan, GrantRoles):
-        return await _grant(ctx, state, identity, plan)
-    return await _revoke(ctx, state, identity, plan)
+        return await _grant(state, identity, plan, send)
+    return await _revoke(state, identity, plan, send)
 
 
-async def _grant(ctx: ReconcileContext, state: BackendState, identity: Identity, plan: GrantRoles) -> BackendState:
+async def _grant(state: State, identity: Identity, plan: GrantRoles, send: Send) -> State:
     done: set[Grant] = set()
 
     async def grant(item: Grant) -> None:
         await identity.access.grant(item)
         done.add(item)
 
-    error = await _send(ctx, state, plan.grants, grant)
+    error = await send(plan.grants, grant)
 
     events = [Event("Normal", "RolesGranted", f"granted {len(done)} role assignments to groups")] if done else []
     roles = replace(state.roles, grants=state.roles.grants | done)
     return with_error(replace(state, roles=roles, events=state.events_with(*events)), plan, error)
 
 
-async def _revoke(ctx: ReconcileContext, state: BackendState, identity: Identity, plan: RevokeRoles) -> BackendState:
+async def _revoke(state: State, identity: Identity, plan: RevokeRoles, send: Send) -> State:
     descriptions = dict(plan.grants)
     done: set[Grant] = set()
     revoked: list[str] = []
@@ -52,33 +52,12 @@ async def _revoke(ctx: ReconcileContext, state: BackendState, identity: Identity
             revoked.append(descriptions[item])
         done.add(item)
 
-    error = await _send(ctx, state, descriptions, revoke)
+    error = await send(descriptions, revoke)
 
     why = "the backend is being deleted" if state.terminating else "it is no longer declared"
     events = [Event("Normal", "RoleRevoked", f"revoked {what}: {why}") for what in sorted(revoked)]
     roles = replace(state.roles, grants=state.roles.grants - done, revoked=state.roles.revoked | done)
     return with_error(replace(state, roles=roles, events=state.events_with(*events)), plan, error)
-
-
-async def _send(
-    ctx: ReconcileContext, state: BackendState, grants: Iterable[Grant], request: Callable[[Grant], Awaitable[None]]
-) -> IdentityError | None:
-    """Send the requests for directory groups one at a time, so that a wrong bind password is tried only once."""
-    if state.group_lookup is None:
-        return await for_each(grants, request)
-
-    first = None
-    for grant in grants:
-        try:
-            await request(grant)
-        except IdentityError as error:
-            if may_be_failed_bind(error):
-                note_failure(ctx, state, error)
-                return error
-            if isinstance(error, ServerFailed):  # each further request could block another worker
-                return error
-            first = first or error
-    return first
 
 
 async def for_each(items: Iterable[Item], request: Callable[[Item], Awaitable[None]]) -> IdentityError | None:
@@ -91,7 +70,7 @@ async def for_each(items: Iterable[Item], request: Callable[[Item], Awaitable[No
     return next((error for error in errors if isinstance(error, IdentityError)), None)
 
 
-def with_error(state: BackendState, plan: Plan, error: IdentityError | None) -> BackendState:
+def with_error(state: State, plan: Plan, error: IdentityError | None) -> State:
     if error is None:
         return state
     return replace(state, failure=Failure(plan, str(error), refused=error.status == 400))

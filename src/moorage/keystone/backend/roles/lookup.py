@@ -8,11 +8,11 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from moorage.keystone.backend.assignments import Assignment, Project
 from moorage.keystone.backend.state import BackendState
 from moorage.openstack.identity.access import Grant, Scope
 from moorage.openstack.identity.client import Identity, IdentityError
 
-from .desired import Assignment, Project
 from .state import Roles
 
 NAME_TTL: Final = timedelta(minutes=5)

@@ -12,10 +12,9 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
 from moorage.core.listing import join_limited
+from moorage.keystone.backend.assignments import Assignment, group_names
 from moorage.keystone.types.backend import AppliedGrant, AppliedGroup, KeystoneIdentityBackend
 from moorage.openstack.identity.access import Grant, Scope
-
-from .desired import Assignment, group_names
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.state import BackendState
@@ -169,7 +168,7 @@ def _not_superseded(state: BackendState, stored: list[Entry], declared: list[Ent
 
 def _declared_groups(state: BackendState, creating: bool) -> list[tuple[str, str]]:
     """Return names and IDs. A federated backend records its groups even without roles, because it creates them."""
-    if state.desired_objects is None:
+    if not state.creates_groups:
         return []
 
     names = dict.fromkeys(group_names(state.served.spec))

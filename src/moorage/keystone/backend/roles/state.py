@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, TypeAlias
 
-from .desired import Assignment
+from moorage.keystone.backend.assignments import Assignment
+from moorage.keystone.backend.plan import Plan
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.access import Grant
@@ -57,12 +58,12 @@ class GroupLookup:
 
 
 @dataclass(frozen=True, slots=True)
-class GrantRoles:
+class GrantRoles(Plan):
     grants: tuple[Grant, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class RevokeRoles:
+class RevokeRoles(Plan):
     """Revoke grants, each paired with a description for the event."""
 
     grants: tuple[tuple[Grant, str], ...]

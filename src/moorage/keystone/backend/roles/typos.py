@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
 from moorage.core.listing import join_limited
-from moorage.keystone.backend.holds.causes import SUSPECTED_TYPO
+from moorage.keystone.backend.assignments import Assignment, assignments_of
+from moorage.keystone.backend.causes import SUSPECTED_TYPO
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 
-from .desired import Assignment, assignments_of
 from .record import Entry, undeclared, unresolved_assignments
 
 if TYPE_CHECKING:
@@ -55,18 +55,16 @@ def suspected_typo(state: BackendState) -> HeldChange | None:
 
 def _newly_replaced(state: BackendState, removed: list[Entry]) -> dict[Assignment, Entry]:
     """Neither a failed lookup nor an entry from an earlier edit may delay a removal."""
-    was_looked_up = state.group_lookup.done if state.group_lookup else state.objects is not None
     accepted = accepted_backend(state.served)
-    if not was_looked_up or accepted is None:
+    if accepted is None:
         return {}
 
     earlier = set(assignments_of(accepted.spec))
     added = [item for item in state.assignments if item not in earlier]
-    ambiguous = state.group_lookup.ambiguous if state.group_lookup else ()
 
     replaced = {}
     for assignment in added:
-        if assignment in state.roles.resolved or assignment.group in ambiguous:
+        if assignment in state.roles.resolved or not state.was_looked_up(assignment.group):
             continue
 
         # Another added assignment may be the real replacement, as in a demotion.

@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Final
 
 from moorage.core.cluster_domain import service_host
 from moorage.core.invisible import escaped
-from moorage.keystone.backend.federation import native_claims, remote_id_variables
-from moorage.keystone.backend.federation import sidecar as federation
-from moorage.keystone.backend.federation.admission import (
+from moorage.keystone.backend.field_checks import fixed_keys
+from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
+from moorage.keystone.backend.sign_on import native_claims, remote_id_variables
+from moorage.keystone.backend.sign_on import sidecar as federation
+from moorage.keystone.backend.sign_on.admission import (
     check_embedded,
     check_fetched,
     check_protocol,
     check_provider_name,
     check_url,
 )
-from moorage.keystone.backend.federation.sidecar import FOLDER, PublicUrl, SidecarPart
-from moorage.keystone.backend.field_checks import fixed_keys
-from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
+from moorage.keystone.backend.sign_on.sidecar import FOLDER, PublicUrl, SidecarPart
 from moorage.keystone.backend.variant import Rendered, Skip, Variant, document, require_public_url, require_safe_names
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import Saml, SamlIdpMetadata

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from moorage.keystone.backend.federation.sidecar import (
+from moorage.keystone.backend.sign_on.sidecar import (
     FOLDER,
     HEALTH_CHECK_PROVIDER,
     REDIRECT_PATH,

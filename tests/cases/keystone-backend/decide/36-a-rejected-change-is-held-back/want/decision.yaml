@@ -10,4 +10,5 @@ Holding:
       spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
     fields:
     - spec.ldap
+    - spec.extraOptions
     revision: 2-0a1b2c3d

@@ -19,6 +19,6 @@ conditions:
   message: 'ldap://x: the users have no readable attribute displayName'
 status: {}
 events:
-- 'Warning DirectoryProbeFailed: NameAttributeMissing: ldap://x: the users have no readable attribute displayName'
 - 'Warning ChangeHeldBack: Keystone keeps the previous configuration because the new one does not work: ldap://x: the users have no readable attribute displayName.
   Fix spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
+- 'Warning DirectoryProbeFailed: NameAttributeMissing: ldap://x: the users have no readable attribute displayName'

@@ -1,0 +1,1 @@
+"""Reconcile an LDAP backend."""

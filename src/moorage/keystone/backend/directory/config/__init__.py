@@ -1,0 +1,1 @@
+"""An LDAP backend's configuration in an ExternalKeystone."""

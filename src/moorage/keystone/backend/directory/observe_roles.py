@@ -1,0 +1,75 @@
+"""Look up an LDAP backend's groups and their role assignments in Keystone.
+
+A backend without `spec.groups` and without recorded assignments sends no request.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from moorage.keystone.backend.assignments import group_names
+from moorage.keystone.backend.caches import shared_cache
+from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
+from moorage.keystone.backend.roles.record import recorded_groups, undeclared
+from moorage.keystone.backend.roles.state import GroupLookup, Roles
+from moorage.openstack.identity.client import Identity, IdentityError
+from moorage.runtime.context import ReconcileContext
+
+from .caches import DirectoryCaches
+from .decide_roles import may_look_up_groups
+from .group_backoff import GROUP_LOOKUP, attempts_of, backoff_reason, note_failure
+from .group_cache import GroupCache
+from .lookups import keystone_credential
+from .state import DirectoryState
+
+
+async def with_directory_roles(ctx: ReconcileContext, state: DirectoryState) -> DirectoryState:
+    """Call this last, because it depends on whether the configuration is in effect."""
+    spec = state.served.spec
+    if spec.type != "LDAP" or not (spec.groups or recorded_groups(state.served)):
+        return state
+
+    state = replace(state, group_lookup=GroupLookup(backoff=backoff_reason(ctx, state)))
+    if state.identity is None or state.terminating or not spec.groups or not may_look_up_groups(state):
+        return state
+
+    try:
+        groups = _group_cache(ctx, state)
+        roles = await _look_up(ctx, state, state.identity, groups, groups.due(group_names(spec)))
+
+        # A name may have moved to another group, or become ambiguous, so an old lookup never leads to a grant.
+        to_grant = {item.group for item, grant in roles.resolved.items() if grant not in roles.grants}
+        if expired := groups.expired(sorted(to_grant), ctx.now()):
+            roles = await _look_up(ctx, state, state.identity, groups, expired)
+    except IdentityError as error:
+        note_failure(ctx, state, error)
+        return replace(state, group_lookup=GroupLookup(error=str(error)))
+
+    ambiguous = tuple(name for name, ids in sorted(groups.ids.items()) if len(ids) > 1)
+    state = replace(state, roles=roles, group_lookup=GroupLookup(done=True, ambiguous=ambiguous))
+    if roles.grants.issuperset(roles.resolved.values()) and not undeclared(state):
+        attempts_of(ctx, state).accepted()
+    return state
+
+
+def _group_cache(ctx: ReconcileContext, state: DirectoryState) -> GroupCache:
+    caches = shared_cache(ctx, DirectoryCaches).groups
+    key = state.served.key
+    credential = keystone_credential(ctx, state, GROUP_LOOKUP)
+    inputs = (state.domain_id, group_names(state.served.spec), state.served.metadata.annotations, credential)
+
+    if key not in caches or caches[key].inputs != inputs:
+        caches[key] = GroupCache(inputs)
+    return caches[key]
+
+
+async def _look_up(
+    ctx: ReconcileContext, state: DirectoryState, identity: Identity, groups: GroupCache, names: list[str]
+) -> Roles:
+    """Ask by name, since a directory may have 100,000 groups. One at a time, so that a wrong password is tried once."""
+    for name in names:
+        groups.note(name, await identity.access.directory_groups(state.domain_id, name), ctx.now())
+
+    unique = {name: ids[0] for name, ids in groups.ids.items() if len(ids) == 1}
+    assignments = [item for item in state.assignments if item.group in unique]
+    return await observe_roles(state, identity, assignments, unique, shared_cache(ctx, NameCache), ctx.now())

@@ -1,0 +1,62 @@
+"""The steps that change a backend's objects in Keystone, and those for its domain."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TypeAlias
+
+
+class Plan:
+    """One write, or a batch of them."""
+
+    __slots__ = ()
+
+
+@dataclass(frozen=True, slots=True)
+class CreateDomain(Plan):
+    """Create the domain with an ID that proves ownership."""
+
+    name: str
+    id: str
+    description: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class UpdateDomain(Plan):
+    """Repair the drifted attributes in `changes`."""
+
+    id: str
+    changes: Mapping[str, str | bool]
+
+
+@dataclass(frozen=True, slots=True)
+class TagDomain(Plan):
+    """Replace the domain's tags, to set or remove the marker."""
+
+    id: str
+    tags: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class DisableDomain(Plan):
+    """Precedes deletion, because Keystone refuses to delete an enabled domain."""
+
+    id: str
+
+
+@dataclass(frozen=True, slots=True)
+class DeleteDomain(Plan):
+    id: str
+
+
+DomainPlan: TypeAlias = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A failed plan. `refused` means that the request is invalid, so a retry cannot succeed."""
+
+    plan: Plan
+    message: str
+    refused: bool = False

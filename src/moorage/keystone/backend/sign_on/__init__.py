@@ -1,0 +1,1 @@
+"""The settings and Keystone objects that OIDC and SAML have in common."""
