@@ -117,6 +117,15 @@ async def test_edit_while_lookups_fail(env, path, status, waits):
     assert (in_effect(env) == before) is waits
 
 
+async def test_held_group_causes_no_repeated_bind(env):
+    await declare(env, rule(env, group={"id": "12"}))
+    env.cloud.fail("GET /v3/groups/12", 500, times=1000)
+    env.cloud.requests.clear()
+
+    assert [(await held(env)).cause for _ in range(2)] == ["MappingRejected"] * 2
+    assert [path for _, path, _ in env.cloud.requests].count("/v3/groups/12") == 1
+
+
 async def test_removals_do_not_wait(env):
     await declare(env, rule(env, "guests", **project("reader", name="secrets")), rule(env))
 

@@ -92,6 +92,10 @@ class Attempts:
         requests = before.requests | {self._request}
         self._history.refusal = Refusal(cause, before.count + 1, self.next_retry(now), requests)
 
+    def adopt(self, refusal: Refusal) -> None:
+        """Count a refusal that another status field keeps."""
+        self._history.refusal = refusal
+
     def accepted(self) -> None:
         self._history.refusal = None
         self._history.was_accepted = True

@@ -185,6 +185,20 @@ async def test_failed_binds_back_off_across_restarts(env):
     assert env.cloud.failed_binds == 2
 
 
+async def test_backends_with_one_account_share_its_count(env):
+    env.probe = unreachable
+    await env.secret("bind", password="typo")
+    async with env.operator() as converge:
+        for name in ("corp", "second"):
+            await env.add_ldap(name, domain={"name": name})
+            await converge()
+
+        env.elapsed = timedelta(minutes=6)
+        await converge()
+
+    assert env.cloud.failed_binds == 3  # the second backend's first failure was the account's second
+
+
 async def test_refused_trial_leaves_no_domain(env):
     env.cloud.fail("PUT .*/config", 403, times=100)
     await env.add_ldap()

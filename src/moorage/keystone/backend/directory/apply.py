@@ -7,6 +7,7 @@ from functools import partial
 
 from moorage.keystone.backend.plan import Plan
 from moorage.keystone.backend.roles import apply as apply_roles
+from moorage.keystone.backend.roles.binds import may_be_failed_bind
 from moorage.keystone.backend.roles.state import RolePlan
 from moorage.openstack.identity.access import Grant
 from moorage.openstack.identity.client import Identity, IdentityError
@@ -15,7 +16,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .config import apply as apply_external
 from .config.state import ConfigPlan
-from .group_backoff import may_be_failed_bind, note_failure
+from .group_backoff import note_failure
 from .state import DirectoryState
 
 

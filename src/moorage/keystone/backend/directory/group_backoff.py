@@ -10,8 +10,9 @@ from typing import Final
 from moorage.core.health import PROBE_AT, Check, Result
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.ldap.result import LOOKUP_CHECK
+from moorage.keystone.backend.roles.binds import may_be_failed_bind
 from moorage.keystone.types.backend import KIND
-from moorage.openstack.identity.errors import IdentityError, NotConnected
+from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Attempts
 
@@ -19,14 +20,6 @@ from .lookups import keystone_credential
 from .state import DirectoryState
 
 GROUP_LOOKUP: Final = "GroupLookup"
-_BEFORE_OR_AFTER_A_BIND: Final = frozenset({401, 403, 404})
-"""Keystone refused the caller without a bind, or bound successfully and missed an object."""
-_FROM_A_PROXY: Final = frozenset({429, 502, 503})
-"""Keystone itself reports a refused bind with 500."""
-
-
-def may_be_failed_bind(error: IdentityError) -> bool:
-    return not isinstance(error, NotConnected) and error.status not in _BEFORE_OR_AFTER_A_BIND | _FROM_A_PROXY
 
 
 def attempts_of(ctx: ReconcileContext, state: DirectoryState, use: str = GROUP_LOOKUP) -> Attempts:

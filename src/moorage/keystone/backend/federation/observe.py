@@ -25,7 +25,6 @@ from moorage.keystone.backend.previous import previous_of
 from moorage.keystone.backend.provider import metadata as documents
 from moorage.keystone.backend.render import project
 from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
-from moorage.keystone.backend.roles.lookup import NameCache
 from moorage.keystone.backend.state import Lookup, own_ids
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import ExternalKeystone
@@ -98,7 +97,7 @@ async def _query(ctx: ReconcileContext, state: FederationState) -> FederationSta
 
     try:
         state = replace(state, lookup=await _domain(state, identity))
-        state = await with_objects(state, identity, shared_cache(ctx, NameCache), ctx.now())
+        state = await with_objects(ctx, state, identity)
     except IdentityError as error:
         cache.forget(state.served.key)
         return replace(state, lookup=Unknown(with_fix(state, error)), objects=None)

@@ -9,17 +9,18 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.adoption.policy import may_adopt
+from moorage.keystone.backend.caches import shared_cache
 from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
 from moorage.keystone.backend.sign_on.desired import DesiredObjects, adoption_of, applied_of, recorded_provider
 from moorage.keystone.backend.sign_on.objects import FederationObjects
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation import IdentityProvider, MappingRules, Protocol
+from moorage.runtime.context import ReconcileContext
 
 from .mapping_gate import references_to_test, with_working_rules
 from .observe_references import look_up
@@ -28,7 +29,7 @@ from .schema_gate import held_switch
 from .state import FederationState
 
 
-async def with_objects(state: FederationState, identity: Identity, names: NameCache, now: datetime) -> FederationState:
+async def with_objects(ctx: ReconcileContext, state: FederationState, identity: Identity) -> FederationState:
     """Read everything except the domain. Raises IdentityError if any request fails."""
     desired = state.desired_objects
     providers, mappings = await asyncio.gather(
@@ -44,7 +45,7 @@ async def with_objects(state: FederationState, identity: Identity, names: NameCa
         found = replace(found, versions={**found.versions, replaced.id: replaced.version})
 
     if not state.terminating:
-        found = replace(found, references=await look_up(state, identity, references_to_test(state)))
+        found = replace(found, references=await look_up(ctx, state, identity, references_to_test(state)))
 
     state = with_working_rules(replace(state, objects=found))
     if not state.terminating and (held := await held_switch(state, identity)):
@@ -57,7 +58,7 @@ async def with_objects(state: FederationState, identity: Identity, names: NameCa
         return replace(state, objects=found)
 
     groups = await _groups(state, desired, identity)
-    roles = await observe_roles(state, identity, state.assignments, groups, names, now)
+    roles = await observe_roles(state, identity, state.assignments, groups, shared_cache(ctx, NameCache), ctx.now())
     taken_by = await _recheck_remote_id(state, desired, identity)
     return replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
 

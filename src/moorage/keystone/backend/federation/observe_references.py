@@ -4,25 +4,41 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Final
 
-from moorage.core.health import Result
+from moorage.core.health import Check, Result
 from moorage.keystone.backend.assignments import group_names
+from moorage.keystone.backend.roles.binds import may_be_failed_bind
 from moorage.keystone.mapping.references import Reference
+from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, IdentityError
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Attempts, Credential
 
 from .state import FederationState
 
+_GROUP_LOOKUP: Final = "GroupLookup"
+
 
 async def look_up(
-    state: FederationState, identity: Identity, references: Iterable[Reference]
+    ctx: ReconcileContext, state: FederationState, identity: Identity, references: Iterable[Reference]
 ) -> dict[Reference, Result]:
     """An object passes if it exists, or if this backend creates it."""
     domains_first = sorted(references, key=lambda item: item.kind != "domain")
     roles = [item.name for item in domains_first if item.kind == "role"]
 
-    finder = _Finder(state, identity, roles)
-    return {item: await finder.test(item) for item in domains_first}
+    subject = (KIND.resource, state.served.key)
+    revision = str(state.served.metadata.generation)
+    credential = Credential(subject, revision, revision)
+    attempts = ctx.probes.lockouts.attempts(subject, ctx.cache.get(*subject), _GROUP_LOOKUP, credential)
+
+    finder = _Finder(state, identity, roles, attempts, ctx.now())
+    results = {item: await finder.test(item) for item in domains_first}
+    if not attempts.backoff(finder.now):
+        attempts.accepted()
+    return results
 
 
 @dataclass
@@ -30,17 +46,27 @@ class _Finder:
     state: FederationState
     identity: Identity
     needed_roles: list[str]
+    attempts: Attempts
+    """A group may be in any domain's directory, to which Keystone then binds."""
+    now: datetime
     global_roles: dict[str, str] | None = None
     domain_ids: dict[Reference, str] = field(default_factory=dict)
 
     async def test(self, reference: Reference) -> Result:
+        # Only a name that could stop logins is worth delaying the removal of the one that it replaces.
+        inconclusive = Result.PENDING if reference.is_required else Result.UNTESTABLE
+        may_bind = reference.kind == "group"
+        if may_bind and self.attempts.backoff(self.now):
+            return inconclusive
+
         try:
             return Result.PASSED if await self._exists(reference) else Result.FAILED
         except Forbidden:
             return Result.UNTESTABLE
-        except IdentityError:
-            # Only a name that could stop logins is worth delaying the removal of the one that it replaces.
-            return Result.PENDING if reference.is_required else Result.UNTESTABLE
+        except IdentityError as error:
+            if may_bind and may_be_failed_bind(error):
+                self.attempts.refused(Check(_GROUP_LOOKUP, Result.FAILED, "IdentityAPIError", str(error)), self.now)
+            return inconclusive
 
     async def _exists(self, reference: Reference) -> bool:
         access = self.identity.access

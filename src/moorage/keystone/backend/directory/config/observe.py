@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime
+from typing import Final
 
 from moorage.core.digest import json_digest
+from moorage.core.health import Check, Result
 from moorage.core.meta import Key, text_at
 from moorage.keystone.backend.caches import shared_cache
 from moorage.keystone.backend.directory import rollout_gate
 from moorage.keystone.backend.directory.caches import DirectoryCaches
+from moorage.keystone.backend.directory.group_backoff import attempts_of
 from moorage.keystone.backend.directory.state import DirectoryState
 from moorage.keystone.backend.directory.users import find_user
 from moorage.keystone.backend.ldap.api_config import api_config, without_password
@@ -21,12 +25,15 @@ from moorage.keystone.types.backend import DOMAIN_READY
 from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lockouts import Refusal
 from moorage.runtime.rules import Unknown
 
 from . import merge, record
 from .adoption import adoption_after
 from .state import ConfigState, DesiredConfig
 from .trial import trial_domain_name
+
+_USER_LOOKUP: Final = "UserLookup"
 
 
 def declared_directory(ctx: ReconcileContext, state: DirectoryState, inputs: RenderInputs) -> ConfigState:
@@ -52,11 +59,26 @@ async def with_directory(ctx: ReconcileContext, state: DirectoryState, declared:
     probed = state.directory.reason if state.directory else ""
     sent = declared.desired.revision if declared.desired else ""
     inputs = json_digest([domain, declared.force_revision, sent, probe_at, probed])
+    directory = _with_next_retry(ctx, state, replace(declared, domain=domain, inputs=inputs))
+
     try:
-        directory = await _read(ctx, state, state.identity, replace(declared, domain=domain, inputs=inputs))
+        directory = await _read(ctx, state, state.identity, directory)
     except IdentityError as error:
         return replace(state, lookup=Unknown(str(error)))
     return replace(state, external=directory)
+
+
+def _with_next_retry(ctx: ReconcileContext, state: DirectoryState, directory: ConfigState) -> ConfigState:
+    """Add the recorded failures to the bind account's count, from which the next backoff follows."""
+    attempts = attempts_of(ctx, state, _USER_LOOKUP)
+    failure = record.last_failure(state, directory)
+
+    if failure is None or failure.rewrite:
+        attempts.accepted()
+    else:
+        cause = Check(_USER_LOOKUP, Result.FAILED, failure.reason)
+        attempts.adopt(Refusal(cause, failure.attempts, datetime.fromisoformat(failure.retry_at), frozenset()))
+    return replace(directory, next_retry=attempts.next_retry(directory.now))
 
 
 def _merged(state: DirectoryState, directory: ConfigState) -> ConfigState:

@@ -3,17 +3,12 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import TYPE_CHECKING
 
-from moorage.core.backoff import lockout_delay
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.directory.state import DirectoryState
 from moorage.keystone.types.backend import DomainConfigStatus, LookupFailure
 
 from .state import IGNORED, ConfigState, UserLookup
-
-if TYPE_CHECKING:
-    pass
 
 
 def recorded(state: DirectoryState) -> DomainConfigStatus:
@@ -75,13 +70,14 @@ def failure_after(state: DirectoryState, directory: ConfigState) -> LookupFailur
 
 
 def _failure(directory: ConfigState, lookup: UserLookup, before: LookupFailure | None) -> LookupFailure:
+    assert directory.next_retry is not None, "it is set before Keystone is asked"
     attempts = 0 if before is None or before.rewrite else before.attempts
     return LookupFailure(
         inputs=directory.inputs,
         reason=lookup.result,
         message=lookup.detail,
         attempts=attempts + 1,
-        retry_at=format_timestamp(directory.now + lockout_delay(attempts + 1)),
+        retry_at=format_timestamp(directory.next_retry),
     )
 
 

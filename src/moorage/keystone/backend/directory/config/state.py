@@ -54,6 +54,7 @@ class ConfigState:
     """An LDAP backend's configuration in Keystone.
 
     Args:
+        next_retry: the end of the backoff that a failed lookup would start.
         domain: ID of the domain that was inspected, or "" if it did not exist yet.
         inputs: identifies everything that could change the result of a lookup. A change ends the backoff.
         force_revision: the value of the force-rollout annotation that skips the checks of the declared settings.
@@ -68,6 +69,7 @@ class ConfigState:
     """
 
     now: datetime
+    next_retry: datetime | None = None
     domain: str = ""
     inputs: str = ""
     force_revision: str = ""
