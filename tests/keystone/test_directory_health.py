@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from tests.keystone.clouds import open_cloud
+from tests.keystone.clouds import GROUP_TREE, open_cloud
 from tests.keystone.external.stub_cloud import USER, fail_group_lookups
 
 from moorage.core.edits import held_change_of
@@ -55,7 +55,7 @@ async def test_keystone_can_fail_while_the_probe_passes(env, monkeypatch):
 @pytest.mark.parametrize(
     ("probed", "reason"),
     [
-        (DOWN, "AddressUnreachable"),
+        (replace(DOWN, timed_out=True), "AddressUnreachable"),
         (replace(DOWN, silent=("ldap://a",)), "DirectorySilent"),
         (REFUSED, "BindFailed"),
         (replace(ANSWERS, impact=Impact.NO_USERS, user=""), "NoUsersFound"),
@@ -74,6 +74,20 @@ async def test_outage_fails_without_a_lookup_or_a_rollout(env, probed, reason):
 async def test_directory_that_only_keystone_reaches_is_unknown(env, probed, asked):
     assert await verdict(env, probed) == ("Unknown", "AddressUnreachable")
     assert lookups(env) == asked
+
+
+@pytest.mark.parametrize("probed", [DOWN, replace(DOWN, timed_out=True)])
+async def test_keystone_decides_while_the_operator_is_cut_off(env, probed):
+    await env.edit(extraOptions={"pool_connection_timeout": "10"})
+    await env.settle()
+    assert await verdict(env, probed) == ("Unknown", "AddressUnreachable")
+
+    env.cloud.directory_groups["1"] = "staff"
+    await env.edit(ldap={"groups": GROUP_TREE}, groups=[{"name": "staff"}])
+    assert await verdict(env) == ("Working", "ChecksPass")
+
+    env.cloud.directory_is_down = True
+    assert await verdict(env) == ("Failing", "AddressUnreachable")
 
 
 async def test_first_address_that_keystone_cannot_use_fails_and_is_not_retried_at_each_restart(env):
@@ -137,6 +151,7 @@ async def test_held_address_stays_held_through_an_outage_and_a_restart(env):
     await env.edit("corp", ldap={"url": typo})
     await env.settle()
 
+    env.cloud.directory_is_down = True
     await verdict(env, PENDING)
     assert await verdict(env, DOWN) == ("Failing", "AddressUnreachable")
     assert await env.served_files() == files

@@ -51,6 +51,7 @@ class StubCloud(StubKeystone):
             web.delete(config + "/{section}/{option}", self._delete_option),
             web.delete(config, self._delete_config),
             web.get("/v3/users", self._list_users),
+            web.get("/v3/groups/{id:[0-9a-f]{64}}/users", self._members),
             web.get("/v3/users/{id}/groups", self._groups_of_user),
             web.get("/v3/auth/OS-FEDERATION/{path:.*}", self._websso),
         ]
@@ -132,6 +133,9 @@ class StubCloud(StubKeystone):
                 }
             ]
         return web.json_response({"users": [u for u in users if request.query.get("name") in (None, u["name"])]})
+
+    async def _members(self, _request):
+        return web.json_response({"users": [{"id": "1" * 64, "name": USER, "enabled": self.enabled}]})
 
     async def _groups_of_user(self, _request):
         return web.json_response({"groups": []})

@@ -295,3 +295,14 @@ async def test_outage_releases_only_an_edit_that_was_never_rejected(env, stored)
     await env.edit(ldap={"url": "ldap://standby.test"})
     await env.converge()
     assert options(env)["url"] == "ldap://standby.test"
+
+
+async def test_rejection_is_stored_beside_another_hold(env, stored):
+    await env.edit(ldap={"users": {"idAttribute": "mail"}})
+    await env.secret("bind", password="typo")
+    await env.converge()
+
+    env.cloud.directory_is_down = True
+    await env.converge()
+
+    assert env.cloud.configs == stored

@@ -251,3 +251,15 @@ async def test_a_failed_fetch_is_a_plain_warning(env, tmp_path):
     assert f"warning: fetch failed: {env.auth_url}" in result.stderr
     assert "\x1b" not in result.stderr
     assert "operator's log" not in result.stdout
+
+
+async def test_trial_is_assumed_to_find_the_members_of_groups(env):
+    env.cloud.directory_groups = {"1": "staff"}
+    backend = with_roles(staff="member")
+    await env.apply([*prerequisites(env.auth_url), backend])
+
+    backend["spec"]["ldap"]["users"]["filter"] = "(l=north)"
+    plan = await env.plan([backend])
+
+    assert reasons(plan) == []
+    assert "moorage-trial" not in repr(plan.gaps)

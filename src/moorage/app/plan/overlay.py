@@ -107,7 +107,7 @@ class Overlay:
         if path == "/groups" and "name" in query and self._has_new_directory(query["domain_id"]):
             return self._directory_groups(query)
         if path.endswith("/users") and path.split("/")[2] in self.new_ids:  # the members of an assumed group
-            return {"users": [{"id": _DIRECTORY_USER_ID}]}
+            return {"users": [{"id": _DIRECTORY_USER_ID, "name": "anyone"}]}
         if path == "/role_assignments":
             return self._role_assignments(query)
         if _is_collection(path):

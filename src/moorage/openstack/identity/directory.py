@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final
@@ -91,10 +90,9 @@ class Directory:
         """Keystone searches the directory once for each member."""
         return _users(await self._caller.call("GET", f"/groups/{quoted(group)}/users"))
 
-    async def is_member(self, user: str, groups: Collection[str]) -> bool:
-        """Whether the user is in a group with one of these IDs."""
+    async def is_member(self, user: str, group: str) -> bool:
         found = (await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ()
-        return any(item.get("id") in groups for item in found)
+        return any(item.get("id") == group for item in found)
 
     async def count_groups(self, user: str) -> int:
         """Look up a user's groups, as Keystone does for every login to a project."""

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from typing import Final
+
 from moorage.core.health import PROBE_PENDING, Check, Result, pending
 from moorage.keystone.backend.ldap.result import (
     DIRECTORY_CHECK,
@@ -16,6 +19,9 @@ from .config import record
 from .config.state import UNUSABLE, ConfigState, UserLookup
 from .state import DirectoryState
 
+CONNECTED: Final = Check(LOOKUP_CHECK, Result.PASSED, "Connected")
+"""Keystone can search the directory, but the operator knows no enabled user to ask for."""
+
 
 def directory_checks(state: DirectoryState) -> tuple[Check, ...]:
     if state.is_external:
@@ -24,9 +30,14 @@ def directory_checks(state: DirectoryState) -> tuple[Check, ...]:
         return ()
 
     direct = _direct_check(state, state.served_directory)
-    if state.lookup_check is not None:
-        return direct, state.lookup_check
-    return () if direct.passed else (direct,)  # the pods may not have the settings yet
+    lookup = state.lookup_check
+    if lookup is None:
+        return () if direct.passed else (direct,)  # the pods may not have the settings yet
+
+    # What Keystone sees outranks what the operator sees.
+    if lookup == CONNECTED:
+        return (replace(direct, result=Result.UNTESTABLE),)
+    return (lookup,) if lookup.passed and direct.result is Result.UNREACHABLE else (direct, lookup)
 
 
 def _external_checks(state: DirectoryState, directory: ConfigState) -> tuple[Check, ...]:

@@ -13,7 +13,9 @@ from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.health import Check, Result, pending
-from moorage.keystone.backend.ldap.result import DIRECTORY_CHECK, LOOKUP_CHECK, ProbeResult
+from moorage.keystone.backend.assignments import group_names
+from moorage.keystone.backend.caches import shared_cache
+from moorage.keystone.backend.ldap.result import LOOKUP_CHECK, ProbeResult
 from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.client import IdentityError
 from moorage.openstack.identity.errors import NotConnected
@@ -21,23 +23,20 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Credential
 from moorage.runtime.probes import Probe
 
+from .caches import DirectoryCaches
 from .config.state import UNUSABLE, UserLookup
-from .health import lookup_check
+from .health import CONNECTED, lookup_check
 from .probing import max_age
 from .rollout_gate import revision_of
 from .state import DirectoryState
-from .users import find_user
+from .users import ANY_NAME, find_member, find_user
 
-_ANY_NAME: Final = "moorage-probe"
-"""A search for any name needs a connection and a bind."""
 _TIMED_OUT: Final = 5.0
 """Seconds after which a failure counts as a timeout, and Keystone's worker may still be waiting."""
-_SHOWS_NOTHING: Final = Check(LOOKUP_CHECK, Result.PASSED, "Connected")
-"""The search for any name did not fail."""
 
 
 async def check_lookup(ctx: ReconcileContext, state: DirectoryState) -> Check | None:
-    """Return None if Keystone cannot or must not be asked, or its response shows nothing."""
+    """Return None if Keystone cannot or must not be asked."""
     if state.login_check is not None:
         return lookup_check(state, state.login_check)
 
@@ -55,25 +54,24 @@ async def check_lookup(ctx: ReconcileContext, state: DirectoryState) -> Check | 
     credential = keystone_credential(ctx, state, LOOKUP_CHECK)
     probe = Probe(
         LOOKUP_CHECK,
-        partial(_look_up, state, probed, is_repeat=is_repeat),
+        partial(_look_up, ctx, state, probed, is_repeat=is_repeat),
         inputs=(credential, can_ask, probed.probed_at if probed.responds else None),
         credential=credential,
         lifetime=lambda check, _failures: max_age(ctx) if check.retry_after is None else check.retry_after,
         timeout=None,
     )
-    check = await ctx.probes.check(ctx, subject, probe, until_done=True)
-    return None if check is _SHOWS_NOTHING else check
+    return await ctx.probes.check(ctx, subject, probe, until_done=True)
 
 
-async def _look_up(state: DirectoryState, probed: ProbeResult, *, is_repeat: bool) -> Check:
+async def _look_up(ctx: ReconcileContext, state: DirectoryState, probed: ProbeResult, *, is_repeat: bool) -> Check:
     """`is_repeat` means that the last lookup did not pass either. One lost request changes no verdict."""
     if state.identity is None or state.found is None:
         return _missed("Keystone cannot be queried", is_repeat=is_repeat)
 
     try:
-        lookup, is_risky = await _ask(state, probed)
+        lookup, is_risky = await _ask(ctx, state, probed)
         if lookup.result == UNUSABLE and not is_risky:  # a pooled connection may only have gone stale
-            lookup, is_risky = await _ask(state, probed)
+            lookup, is_risky = await _ask(ctx, state, probed)
     except NotConnected as error:
         return _missed(str(error), is_repeat=is_repeat)
     except IdentityError as error:
@@ -81,7 +79,7 @@ async def _look_up(state: DirectoryState, probed: ProbeResult, *, is_repeat: boo
 
     check = lookup_check(state, lookup)
     if not is_risky:
-        return check if probed.responds else _SHOWS_NOTHING
+        return check if probed.responds or check.passed else CONNECTED
     if not probed.responds:
         return replace(check, message=f"{check.message}. Neither can the operator: {probed.message}", may_lock=True)
     return replace(check, may_lock=True) if is_repeat else pending(LOOKUP_CHECK)  # Keystone may only be busy
@@ -112,22 +110,36 @@ def _runs_in_every_pod(state: DirectoryState) -> bool:
 
 
 def _only_keystone_can_tell(state: DirectoryState, probed: ProbeResult) -> bool:
-    """Whether the operator has never reached the directory, and failed at once, as it does for a mistyped address."""
-    if not probed.is_not_connected or probed.impact or probed.silent or probed.timed_out:
+    """Whether the operator cannot connect, and the same fault would not block one of Keystone's workers."""
+    if not probed.is_not_connected or probed.impact or probed.silent:
         return False
 
-    health = state.served.status.health
-    reached = health.reached if health else None
-    return (reached or {}).get(DIRECTORY_CHECK) != probed.addresses
+    spec = state.served.spec
+    pool = spec.ldap.pool if spec.ldap else None
+    option = "connection_timeout" if pool and not pool.enabled else "pool_connection_timeout"
+    has_timeout = (spec.extra_options or {}).get(option, "").strip(" 0").isdecimal()
+    return has_timeout or not probed.timed_out
 
 
-async def _ask(state: DirectoryState, probed: ProbeResult) -> tuple[UserLookup, bool]:
+async def _ask(ctx: ReconcileContext, state: DirectoryState, probed: ProbeResult) -> tuple[UserLookup, bool]:
     """Return the lookup, and whether it failed in a way that must not be repeated soon."""
     assert state.identity is not None
     assert state.found is not None
 
+    known = shared_cache(ctx, DirectoryCaches).users
+    key = state.served.key
+    names = probed.users or [known.get(key, ANY_NAME)]
+
     started = time.monotonic()
-    lookup = await find_user(state.identity, state.found.id, *probed.users or [_ANY_NAME], may_list=False)
+    lookup = await find_user(state.identity, state.found.id, *names, may_list=False)
     timed_out = time.monotonic() - started > _TIMED_OUT
+
+    groups = group_names(state.served.spec)
+    if lookup.found:
+        known[key] = lookup.detail
+    elif lookup.result != UNUSABLE and groups and not probed.users and key not in known:
+        # A list of members can be long, so it is requested only once.
+        known[key] = await find_member(state.identity, state.found.id, groups) or ANY_NAME
+        return await _ask(ctx, state, probed)
 
     return lookup, lookup.result == UNUSABLE and (timed_out or not probed.responds)

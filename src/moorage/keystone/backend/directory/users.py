@@ -85,15 +85,15 @@ async def _with_groups(identity: Identity, user: User) -> UserLookup:
     return UserLookup("Found", user.name, enabled_is_text=user.enabled_is_text, user_id=user.id)
 
 
-async def finds_member(identity: Identity, domain: str, groups: Iterable[str], user_id: str) -> bool:
-    """Whether one of the named groups has an enabled member. Trying a known user first avoids most long lists."""
+async def find_member(identity: Identity, domain: str, groups: Iterable[str], known: UserLookup | None = None) -> str:
+    """Return the name of an enabled member of one of the groups, or "". A `known` user often saves a long list."""
     for name in groups:
         try:
-            ids = await identity.access.directory_groups(domain, name)
-            if ids and user_id and await identity.directory.is_member(user_id, ids):
-                return True
-            if ids and any(user.enabled for user in await identity.directory.members(ids[0])):
-                return True
+            for group in await identity.access.directory_groups(domain, name):
+                if known and known.user_id and await identity.directory.is_member(known.user_id, group):
+                    return known.detail
+                if enabled := [user.name for user in await identity.directory.members(group) if user.enabled]:
+                    return enabled[0]
         except NotConnected:
             raise
         except Unreachable:
@@ -101,4 +101,4 @@ async def finds_member(identity: Identity, domain: str, groups: Iterable[str], u
         except (Forbidden, NotFound, *_DIRECTORY_ERRORS):
             continue  # one deleted member can fail a group's list
 
-    return False
+    return ""

@@ -11,7 +11,7 @@ from moorage.core.health import Result
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.assignments import group_names
 from moorage.keystone.backend.directory.state import DirectoryState
-from moorage.keystone.backend.directory.users import ANY_NAME, find_user, finds_member
+from moorage.keystone.backend.directory.users import ANY_NAME, find_member, find_user
 from moorage.keystone.backend.ldap.external import TIMEOUT_OPTIONS
 from moorage.keystone.backend.ldap.result import NO_ENABLED_USER, NO_MEMBER
 from moorage.keystone.backend.ldap.stored import effective_options
@@ -64,11 +64,11 @@ async def _loss(state: DirectoryState, identity: Identity, trial_domain: str, tr
         return NO_ENABLED_USER
 
     groups = group_names(state.served.spec)
-    if not groups or await finds_member(identity, trial_domain, groups, tried.user_id):
+    if not groups or await find_member(identity, trial_domain, groups, tried):
         return ""
 
     served = await find_user(identity, state.domain_id, tried.detail, may_list=False)
-    if served.result == UNUSABLE or await finds_member(identity, state.domain_id, groups, served.user_id):
+    if served.result == UNUSABLE or await find_member(identity, state.domain_id, groups, served):
         return NO_MEMBER
     return ""
 
