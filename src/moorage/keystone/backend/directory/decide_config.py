@@ -58,7 +58,13 @@ def _is_in_effect(rules: Rules[DirectoryState], state: DirectoryState) -> RuleRe
     """A held edit does not stop the accepted settings from being written, but it is reported first."""
     result = evaluate(rules, state)
     continues = result in (external.ANNOUNCEMENT, SAVING) or not isinstance(result, Outcome | None)
-    return result if continues else declared_settings_are_served(state) or result
+    if continues:
+        return result
+
+    first = declared_settings_are_served(state)
+    if isinstance(first, causes.Holding) and isinstance(result, causes.Holding) and result.change.rejects:
+        return causes.outcome_of(causes.with_objection(first.change, result.change), after=POLL)
+    return first or result
 
 
 def every_replica_is_ready(state: DirectoryState) -> RuleResult:

@@ -149,7 +149,7 @@ def config_is_written(state: DirectoryState) -> RuleResult:
     )
     if decision is gate.Decision.HOLD:
         return objection
-    return _announced(state, directory, TryStoredConfig() if decision is gate.Decision.WAIT else write)
+    return TryStoredConfig() if decision is gate.Decision.WAIT else _announced(state, directory, write)
 
 
 def _announced(state: DirectoryState, directory: ConfigState, plan: RuleResult) -> RuleResult:

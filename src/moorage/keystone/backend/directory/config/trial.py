@@ -74,8 +74,11 @@ async def _loss(state: DirectoryState, identity: Identity, trial_domain: str, tr
 
 
 async def try_stored_config(identity: Identity, directory: ConfigState) -> ConfigState:
-    """Confirm a failure, because a pooled connection may only have gone stale."""
-    for _ in range(2):
+    """Confirm a failure, because a pooled connection may only have gone stale.
+
+    Without a trial, the write is yet to be announced, so the next reconcile confirms it.
+    """
+    for _ in range(2 if directory.trial else 1):
         lookup = await find_user(identity, directory.domain, ANY_NAME, may_list=False)
         if lookup.result != UNUSABLE:
             return replace(directory, served=Result.PASSED)
