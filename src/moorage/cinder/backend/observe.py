@@ -99,10 +99,10 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
         option_faults={} if mounted is None else option_faults(backend, mounted),
         overdue=is_overdue(deployment, ctx.now()),
         moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
-        pods=await pod_report(ctx, subject, cinder, deployment, host, selector) if deployment else PodReport(),
+        pods=await pod_report(ctx, subject, cinder.instance, deployment, host, selector) if deployment else PodReport(),
     )
     if change := _storage_change(ctx, state):
-        state = replace(state, storage_change=change, check=await observed_run(ctx, cinder, state.check.job))
+        state = replace(state, storage_change=change, check=await observed_run(ctx, cinder.instance, state.check.job))
 
     state = replace(state, desired=desired_deployment(state))
     return replace(state, move_wait=await _move_wait(ctx, state, cinder))
@@ -165,7 +165,7 @@ def _baseline(ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject | No
 
 async def _remaining_pods(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> PodReport:
     """Read the volume pods that outlived their Deployment, and the result of the removal Job."""
-    pods = await list_pods(ctx, cinder, {names.BACKEND_LABEL: names.bounded(state.name)})
+    pods = await list_pods(ctx, cinder.instance, {names.BACKEND_LABEL: names.bounded(state.name)})
     of_job = [pod for pod in pods if state.job is not None and controlled_by(pod, state.job["metadata"]["uid"])]
     running = (
         pod["metadata"]["name"]
@@ -173,7 +173,7 @@ async def _remaining_pods(ctx: ReconcileContext, state: BackendState, cinder: Ci
         if text_at(pod, "status", "phase") not in ("Succeeded", "Failed")
         and ((owner := controller_of(pod)) is None or owner.kind != JOB.kind)
     )
-    failure = next(iter((await pod_failures(ctx, cinder, of_job, filter(None, [state.job]))).values()), None)
+    failure = next(iter((await pod_failures(ctx, cinder.instance, of_job, filter(None, [state.job]))).values()), None)
     return PodReport(running=tuple(sorted(running)), failure=failure, volumes_left=_volumes_left(of_job))
 
 

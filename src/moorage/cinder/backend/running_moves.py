@@ -51,7 +51,7 @@ async def has_running_move(ctx: ReconcileContext, cinder: Cinder, backend: str) 
 async def _running_service(ctx: ReconcileContext, cinder: Cinder, backend: str) -> tuple[JsonObject, datetime] | None:
     """Return a backend's pod, and when its service started."""
     labels = {**cinder.instance.selector(names.VOLUME), names.BACKEND_LABEL: names.bounded(backend)}
-    for pod in await list_pods(ctx, cinder, labels):
+    for pod in await list_pods(ctx, cinder.instance, labels):
         for container in status_of(pod).get("containerStatuses") or ():
             started = text_at(container, "state", "running", "startedAt")
             if container["name"] == "cinder-volume" and started and not is_terminating(pod):

@@ -165,7 +165,7 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
     if target and (deployment := state.owned(DEPLOYMENT, BACKUP)):
         labels = cinder.instance.selector(BACKUP)
         state = replace(
-            state, backup_pod=await pod_report(ctx, (KIND.resource, key), cinder, deployment, key.name, labels)
+            state, backup_pod=await pod_report(ctx, (KIND.resource, key), cinder.instance, deployment, key.name, labels)
         )
         state = _with_backup_change(ctx, state, deployment, secrets)
 
@@ -195,7 +195,7 @@ async def _audit(ctx: ReconcileContext, state: CinderState) -> CinderFindings:
         return CinderFindings()
 
     labels = cinder.instance.selector(SCHEDULER)
-    report = await pod_report(ctx, (KIND.resource, cinder.key), cinder, scheduler, state.name, labels)
+    report = await pod_report(ctx, (KIND.resource, cinder.key), cinder.instance, scheduler, state.name, labels)
     return cinder_findings(cinder, state.backends, report.diagnosis.inventory if report.diagnosis else None, state.now)
 
 
@@ -308,19 +308,19 @@ def _is_unsettled(state: CinderState) -> bool:
 async def _with_pods(ctx: ReconcileContext, state: CinderState, secrets: Secrets) -> CinderState:
     """Add failure messages by Job name and by component, if the operator may list pods."""
     try:
-        pods = await list_pods(ctx, state.cinder, {}, f"!{BACKEND_LABEL}")
+        pods = await list_pods(ctx, state.cinder.instance, {}, f"!{BACKEND_LABEL}")
     except Forbidden:
         return state
     values = [value for secret in secrets.values() for value in confidential_values(secret)]
     live_jobs = [child for (kind, _), child in state.live.items() if kind == JOB.kind]
     live_jobs += filter(None, [state.last_purge])
-    found = await pod_failures(ctx, state.cinder, [pod for pod in pods if job_name(pod)], live_jobs, values)
+    found = await pod_failures(ctx, state.cinder.instance, [pod for pod in pods if job_name(pod)], live_jobs, values)
     components: dict[str, list[JsonObject]] = {}
     for pod in pods:
         if not job_name(pod):
             components.setdefault(pod["metadata"]["labels"].get(_COMPONENT, ""), []).append(pod)
     for component, members in components.items():
-        if message := (await pod_failures(ctx, state.cinder, members, (), values)).get(SERVING):
+        if message := (await pod_failures(ctx, state.cinder.instance, members, (), values)).get(SERVING):
             found[component] = message
 
     report = findings(state.child(JOB, DB_CHECK), pods)

@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
-from moorage.cinder.types.service import Cinder
 from moorage.core.meta import JsonObject, Key, controlled_by
 from moorage.core.remote_errors import redact
 from moorage.core.secret_data import secret_data
@@ -14,6 +13,7 @@ from moorage.kube.errors import Forbidden
 from moorage.openstack.database import CONNECTION_SECRET
 from moorage.openstack.jobs import unfinished_jobs
 from moorage.openstack.kinds import POD, SECRET
+from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.trial.results import reported_results
 from moorage.openstack.trial.run import Run
 from moorage.runtime.context import ReconcileContext
@@ -26,16 +26,18 @@ _PUBLIC_KEYS: Final = ("username", "host", "port", "provider", "type", "queue_ty
 
 
 async def list_pods(
-    ctx: ReconcileContext, cinder: Cinder, labels: Mapping[str, str], extra: str = ""
+    ctx: ReconcileContext, cinder: ServiceInstance, labels: Mapping[str, str], extra: str = ""
 ) -> tuple[JsonObject, ...]:
     """List the Cinder's pods with these labels. Pods are not cached, because a cluster has so many."""
-    terms = [f"{name}={value}" for name, value in {**cinder.instance.selector(), **labels}.items()]
-    return (await ctx.client.list(POD, cinder.metadata.namespace, labels=",".join(filter(None, [*terms, extra])))).items
+    terms = [f"{name}={value}" for name, value in {**cinder.selector(), **labels}.items()]
+    return (
+        await ctx.client.list(POD, cinder.owner.key.namespace, labels=",".join(filter(None, [*terms, extra])))
+    ).items
 
 
 async def pod_failures(
     ctx: ReconcileContext,
-    cinder: Cinder,
+    cinder: ServiceInstance,
     pods: Collection[JsonObject],
     jobs: Iterable[JsonObject] = (),
     more_secrets: Iterable[str] = (),
@@ -45,7 +47,7 @@ async def pod_failures(
     return await workload_failures(ctx, pods, unfinished_jobs(jobs), lambda text: redact(text, secrets))
 
 
-async def observed_run(ctx: ReconcileContext, cinder: Cinder, job: JsonObject | None) -> Run:
+async def observed_run(ctx: ReconcileContext, cinder: ServiceInstance, job: JsonObject | None) -> Run:
     """Read the pod of a trial's unfinished Job, if the operator may list pods."""
     if job is None or not unfinished_jobs([job]):
         return Run(job)
@@ -65,9 +67,9 @@ def confidential_values(secret: JsonObject | None) -> list[str]:
     return [value.decode(errors="replace").strip() for key, value in data.items() if key not in _PUBLIC_KEYS]
 
 
-def _derived_values(ctx: ReconcileContext, cinder: Cinder) -> Iterable[str]:
+def _derived_values(ctx: ReconcileContext, cinder: ServiceInstance) -> Iterable[str]:
     for suffix in (CONNECTION_SECRET, TRANSPORT_SECRET, AUTHTOKEN_SECRET):
-        secret = ctx.cache.get(SECRET, Key(cinder.metadata.namespace, f"{cinder.metadata.name}-{suffix}"))
+        secret = ctx.cache.get(SECRET, Key(cinder.owner.key.namespace, f"{cinder.name}-{suffix}"))
         for text in confidential_values(secret):
             yield text
             if suffix != AUTHTOKEN_SECRET and (password := urlsplit(text.partition(",")[0]).password):

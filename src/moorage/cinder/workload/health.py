@@ -8,11 +8,11 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from moorage.cinder.types.service import Cinder
 from moorage.core.health import Check, Result
 from moorage.core.meta import JsonObject, is_terminating, text_at
 from moorage.http.errors import HttpError
 from moorage.kube.errors import Forbidden
+from moorage.openstack.profile import ServiceInstance
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, has_container_error
 from moorage.runtime.probes import Probe, Subject
@@ -46,7 +46,7 @@ class _Reading(Check):
 async def pod_report(
     ctx: ReconcileContext,
     subject: Subject,
-    cinder: Cinder,
+    cinder: ServiceInstance,
     deployment: JsonObject,
     host: str,
     labels: Mapping[str, str],
@@ -86,7 +86,7 @@ async def pod_report(
 
 
 async def _find_pod(
-    ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject, labels: Mapping[str, str], host: str
+    ctx: ReconcileContext, cinder: ServiceInstance, deployment: JsonObject, labels: Mapping[str, str], host: str
 ) -> tuple[JsonObject | None, PodReport]:
     try:
         pods = await list_pods(ctx, cinder, labels)
