@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 from tests.crashpoints import Fence
-from tests.gate.jobs import expire_job
+from tests.gate.jobs import expire_job, find_job, finish_job
 from tests.keystone.service import given
 from tests.keystone.service.harness import api_server, finished_job_status, keystone_harness
 
@@ -217,3 +217,17 @@ async def test_hold_without_a_trial_names_its_field(env, field):
 
     assert held_change_of(await env.keystone()).fields == (field,)
     assert await new_pod(env) == before
+
+
+@pytest.mark.parametrize(("account", "delay"), [({}, 1), ({"username": "second"}, 5)])
+async def test_refused_login_waits_longer_unless_the_served_one_resets_its_count(env, account, delay):
+    key = Key(env.namespace, TRIALS[0])
+    only_new_password_refused = 230
+    await store(env, "keystone-db", password="mistyped", **account)
+    await finish_job(env.client, await find_job(env.client, key), only_new_password_refused, "access denied")
+    failed = await find_job(env.client, key)
+
+    for minutes, is_repeated in ((delay - 1, False), (delay + 1, True)):
+        env.later = timedelta(minutes=minutes)
+        await env.drive()
+        assert (await find_job(env.client, key) != failed) == is_repeated

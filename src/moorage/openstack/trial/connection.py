@@ -34,8 +34,14 @@ class Connection:
         return {**self.values, SETTINGS: json.dumps(self.settings, sort_keys=True).encode()}
 
     @property
+    def user(self) -> bytes:
+        """A service user is named among the options of its login."""
+        options: dict[str, str] = json.loads(self.values.get("options.json", b"{}"))
+        return self.values.get("username") or options.get("username", "").encode()
+
+    @property
     def credential(self) -> tuple[bytes | None, ...]:
-        return self.values.get("username"), self.values.get("password")
+        return self.user, self.values.get("password")
 
     def changed_fields(self, before: Connection) -> tuple[str, ...]:
         secrets = (path for name, path in self.sources.items() if self.values.get(name) != before.values.get(name))

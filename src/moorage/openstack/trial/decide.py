@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final, TypeAlias
 
+from moorage.core.backoff import lockout_delay
 from moorage.core.digest import json_digest
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, is_forced
 from moorage.core.gate import Decision
@@ -141,6 +142,8 @@ class Trial:
         cause = step.cause or rejection
         if step.decision is Decision.HOLD and cause != rejection:
             writes = (self._stage({**files, _REJECTION: cause.encode()}),)
+        elif step.decision is Decision.HOLD and new.user != served.user and _may_lock(run, secret, now):
+            writes = ()
 
         if not cause:
             return Progress(writes, self._testing)
@@ -156,7 +159,8 @@ class Trial:
 
     def _held(self, fields: tuple[str, ...], revision: str, cause: str) -> HeldChange:
         message = (
-            f"{self._keeps}, because the new ones failed their test: {cause}. The test is repeated every minute."
+            f"{self._keeps}, because the new ones failed their test: {cause}."
+            f" The test is repeated, and `moorage reconcile` runs it at once."
             f" Check {', '.join(fields)}, or force the change with the annotation {FORCE_ROLLOUT}={revision}"
         )
         return HeldChange("TrialFailed", revision, message, fields)
@@ -193,6 +197,17 @@ class Trial:
     @property
     def _testing(self) -> Waiting:
         return Waiting(TESTING, f'Job "{self._job_name}" is testing the new {self.name} settings', after=jobs.MAX_POLL)
+
+
+def _may_lock(run: Run, secret: JsonObject, now: datetime) -> bool:
+    """Whether it is too soon to repeat a refused login. The served one resets the count of its own account only."""
+    refused_at = run.refused_at()
+    if refused_at is None:
+        return False
+
+    staged_at = datetime.fromisoformat(secret["metadata"]["creationTimestamp"])
+    is_first = refused_at - staged_at < lockout_delay(1)
+    return now < refused_at + lockout_delay(1 if is_first else 2)
 
 
 def _owned(instance: ServiceInstance, live: Live, kind: ResourceType, suffix: str) -> JsonObject | None:

@@ -46,6 +46,13 @@ class Run:
     failure: str | None = None
     results: Mapping[str, Results] = field(default_factory=dict)
 
+    def refused_at(self) -> datetime | None:
+        """Return when the Job failed, if the server refused the declared credential."""
+        results = self.results.get(self.job["metadata"]["uid"]) if self.job else None
+        if self.job is None or results is None or results.declared is not Outcome.CREDENTIAL_REFUSED:
+            return None
+        return jobs.failed_since(self.job)
+
     def advance(
         self, desired: JsonObject, now: datetime, *, was_rejected: bool, has_new_credential: bool = False
     ) -> Step:
