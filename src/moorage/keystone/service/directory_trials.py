@@ -1,4 +1,4 @@
-"""Run a Job for each edit of a served LDAP backend, and store its report. `ldap.rollout_gate` decides."""
+"""Run a Job for each edit of a served LDAP backend, and store its report. `directory.rollout_gate` decides."""
 
 from __future__ import annotations
 
