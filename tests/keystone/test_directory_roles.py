@@ -185,6 +185,19 @@ async def test_suspected_typo_stays_held_until_its_entry_is_removed(env):
     assert not {"heldChange", "rejections"} & (await env.get())["status"].keys()
 
 
+@every_kind
+@pytest.mark.parametrize("user_filter", ["(good=*)", "(nobody=*)"])
+async def test_misspelt_name_is_held_beside_an_edit_of_the_settings(env, user_filter):
+    works = env.probe
+    empty = ProbeResult("True", "DirectoryAnswers", "no users", Impact.NO_USERS)
+    env.probe = lambda target: empty if "nobody" in target.query else works(target)
+
+    await declare(env, MISSPELT["group"], ldap={"users": {"filter": user_filter}})
+
+    assert granted(env) == {STAFF}
+    assert "SuspectedTypo" in {item.cause for item in held_change_of(await env.get()).each}
+
+
 async def test_name_that_was_missing_before_delays_no_removal(env):
     await declare(env, *BOTH, MISSPELT["group"])
 
@@ -275,7 +288,7 @@ async def test_held_edit_delays_grants_but_not_revocations(env):
     assert await env.reason("ConfigProjected") == "ChangeHeldBack"
     assert await env.reason("RolesReady") == "WaitingForConfigProjection"
     assert granted(env) == {STAFF}
-    assert [method for method, _ in group_requests(env)] == ["DELETE"]
+    assert [method for method, _ in group_requests(env)] == ["GET", "DELETE"]  # the lookup rules out a typo
 
 
 async def test_no_group_is_looked_up_before_the_file_is_installed(tmp_path):

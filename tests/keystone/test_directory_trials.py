@@ -9,6 +9,7 @@ from tests.keystone.external.harness import NAMESPACE
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 from tests.keystone.service import directory_jobs
 
+from moorage.app.wait.obstacles import HOLD_SECONDS, hold_grace
 from moorage.core.edits import held_change_of
 from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 from moorage.kube.resources import JOBS, SECRETS
@@ -118,3 +119,11 @@ async def test_deleted_backend_leaves_no_copy_of_its_password(env, pods):
     await env.settle()
 
     assert await trial_children(env) == []
+
+
+@pytest.mark.parametrize(("outcome", "fails_at_once"), [(Outcome.FAILED, True), (Outcome.UNREACHABLE, False)])
+async def test_wait_allows_time_only_for_a_server_to_return(env, pods, outcome, fails_at_once):
+    pods.edited = outcome
+
+    assert not await rolls_out(env, extraOptions=EDIT)
+    assert (hold_grace(await env.get(), after_change=True) == HOLD_SECONDS) == fails_at_once

@@ -40,14 +40,22 @@ def _grace(obj: JsonObject, held: HeldChange, *, after_change: bool) -> float | 
     if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause not in causes.TYPOS):
         return None
 
+    if held.cause == causes.SUSPECTED_TYPO and _is_rolling_out(obj):
+        return None  # the new settings may find the name
     if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS, *causes.TYPOS):
         return HOLD_SECONDS
     if not after_change or held.cause in _DURING_ROLLOUT:
         return None
 
-    if held.cause in causes.DIRECTORY and status_of(obj).get("directoryRejection"):
+    is_definite = status_of(obj).get("directoryRejection") or (held.fields and "spec.ldap.url" not in held.fields)
+    if held.cause in causes.DIRECTORY and is_definite:
         return HOLD_SECONDS
     return _RECOVERY_SECONDS
+
+
+def _is_rolling_out(obj: JsonObject) -> bool:
+    reasons = {item.get("reason") for item in status_of(obj).get("conditions", ())}
+    return not reasons.isdisjoint(("WaitingForProjection", "WaitingForRollout"))
 
 
 def hold_error(named: Named, obj: JsonObject) -> RefusedError:

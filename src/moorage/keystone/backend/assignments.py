@@ -29,6 +29,9 @@ class Assignment:
     def names(self) -> tuple[str, str, str]:
         return self.group.casefold(), self.role, self.project.name if self.project else ""
 
+    def __str__(self) -> str:
+        return f"role {self.role!r} of group {self.group!r} on {self.project or 'the domain'}"
+
 
 def group_names(spec: Spec) -> list[str]:
     return [group.name for group in spec.groups or ()]

@@ -136,8 +136,8 @@ class BackendState(ABC):
         """Explains how to finish a deletion that is stuck."""
 
     @abstractmethod
-    def was_looked_up(self, group: str, /) -> bool:
-        """Whether Keystone has shown that this declared group exists once, or not at all."""
+    def names_missing_object(self, assignment: Assignment) -> bool:
+        """Whether Keystone has shown that the group, role or project of a declared assignment does not exist."""
 
     def objects_to_change(self) -> Iterator[tuple[str, Domain | IdentityProvider | None]]:
         """Yield the objects that must not have another backend's marker, each after its label."""

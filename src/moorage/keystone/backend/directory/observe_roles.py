@@ -5,18 +5,20 @@ A backend without `spec.groups` and without recorded assignments sends no reques
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 
-from moorage.keystone.backend.assignments import group_names
+from moorage.keystone.backend.assignments import Assignment, group_names
 from moorage.keystone.backend.caches import shared_cache
 from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
 from moorage.keystone.backend.roles.record import recorded_groups, undeclared
 from moorage.keystone.backend.roles.state import GroupLookup, Roles
+from moorage.keystone.backend.roles.typos import replacements
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
 
 from .caches import DirectoryCaches
-from .decide_roles import may_look_up_groups
+from .decide_roles import directory_may_be_used, may_look_up_groups
 from .group_backoff import GROUP_LOOKUP, attempts_of, backoff_reason, note_failure
 from .group_cache import GroupCache
 from .lookups import keystone_credential
@@ -30,8 +32,10 @@ async def with_directory_roles(ctx: ReconcileContext, state: DirectoryState) -> 
         return state
 
     state = replace(state, group_lookup=GroupLookup(backoff=backoff_reason(ctx, state)))
-    if state.identity is None or state.terminating or not spec.groups or not may_look_up_groups(state):
+    if state.identity is None or state.terminating or not spec.groups:
         return state
+    if not may_look_up_groups(state):
+        return await _with_tested_replacements(ctx, state, state.identity)
 
     try:
         groups = _group_cache(ctx, state)
@@ -46,10 +50,34 @@ async def with_directory_roles(ctx: ReconcileContext, state: DirectoryState) -> 
         return replace(state, group_lookup=GroupLookup(error=str(error)))
 
     ambiguous = tuple(name for name, ids in sorted(groups.ids.items()) if len(ids) > 1)
-    state = replace(state, roles=roles, group_lookup=GroupLookup(done=True, ambiguous=ambiguous))
+    unresolvable = _unresolvable(state.assignments, roles, groups)
+    state = replace(
+        state, roles=roles, group_lookup=GroupLookup(done=True, ambiguous=ambiguous, unresolvable=unresolvable)
+    )
     if roles.grants.issuperset(roles.resolved.values()) and not undeclared(state):
         attempts_of(ctx, state).accepted()
     return state
+
+
+async def _with_tested_replacements(ctx: ReconcileContext, state: DirectoryState, identity: Identity) -> DirectoryState:
+    """A removal does not wait for new settings, so those in effect must show whether its replacement is a typo."""
+    added = replacements(state)
+    if not added or state.found is None or directory_may_be_used(state):
+        return state
+
+    groups = GroupCache(inputs=None)  # not kept, because no grant may rest on these settings
+    try:
+        roles = await _look_up(ctx, state, identity, groups, sorted({item.group for item in added}))
+    except IdentityError as error:
+        note_failure(ctx, state, error)
+        return state
+    return replace(state, group_lookup=GroupLookup(unresolvable=_unresolvable(added, roles, groups)))
+
+
+def _unresolvable(assignments: Iterable[Assignment], roles: Roles, groups: GroupCache) -> frozenset[Assignment]:
+    """An ambiguous name does exist."""
+    ids = groups.ids
+    return frozenset(item for item in assignments if item not in roles.resolved and len(ids[item.group]) < 2)
 
 
 def _group_cache(ctx: ReconcileContext, state: DirectoryState) -> GroupCache:

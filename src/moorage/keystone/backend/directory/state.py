@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from moorage.core.health import Check
+from moorage.keystone.backend.assignments import Assignment
 from moorage.keystone.backend.ldap.result import ProbeResult
 from moorage.keystone.backend.roles.state import GroupLookup
 from moorage.keystone.backend.state import BackendState, Lookup, domain_id_of
@@ -52,9 +53,8 @@ class DirectoryState(BackendState):
     def recovery_hint(self) -> str:
         return "Set spec.domain.deletionPolicy to Retain to leave the domain and finish"
 
-    def was_looked_up(self, group: str) -> bool:
-        lookup = self.group_lookup
-        return lookup is not None and lookup.done and group not in lookup.ambiguous
+    def names_missing_object(self, assignment: Assignment) -> bool:
+        return self.group_lookup is not None and assignment in self.group_lookup.unresolvable
 
     @property
     def awaits_first_file(self) -> bool:

@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from moorage.core.health import Check
+from moorage.keystone.backend.assignments import Assignment
 from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.backend.sign_on.desired import DesiredObjects, desired_objects_of
 from moorage.keystone.backend.sign_on.objects import FederationObjects
@@ -77,8 +78,8 @@ class FederationState(BackendState):
             return "It will be retried"
         return f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
 
-    def was_looked_up(self, _group: str, /) -> bool:
-        return self.objects is not None
+    def names_missing_object(self, assignment: Assignment) -> bool:
+        return self.objects is not None and assignment not in self.roles.resolved
 
     def objects_to_change(self) -> Iterator[tuple[str, Domain | IdentityProvider | None]]:
         yield from super().objects_to_change()

@@ -47,12 +47,14 @@ class GroupLookup:
     Args:
         done: Keystone responded for every declared group.
         ambiguous: the names that several groups of the directory have.
+        unresolvable: the assignments that name something which the settings in effect do not find.
         error: why the search failed.
         backoff: the earlier failure after which Keystone is not asked again yet.
     """
 
     done: bool = False
     ambiguous: tuple[str, ...] = ()
+    unresolvable: frozenset[Assignment] = frozenset()
     error: str = ""
     backoff: str = ""
 

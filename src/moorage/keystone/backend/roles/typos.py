@@ -28,7 +28,7 @@ def held_removals(state: BackendState) -> dict[Assignment, Entry]:
     if not removed:
         return {}
 
-    held = _newly_replaced(state, removed)
+    held = {item: entry for item, entry in replacements(state).items() if state.names_missing_object(item)}
 
     stored = _stored_pairs(state)
     by_key = {_key(entry.key): entry for entry in removed}
@@ -47,15 +47,16 @@ def suspected_typo(state: BackendState) -> HeldChange | None:
     revision = _revision(held)
     message = (
         f"the old access remains: {join_limited([*dict.fromkeys(held.values())], _SHOWN)}. Its replacement in"
-        " spec.groups names a group, role or project that does not exist. Correct or remove that entry, or revoke the"
-        f" old access with the annotation {FORCE_ROLLOUT}={revision}"
+        f" spec.groups names something that does not exist: {join_limited([*held], _SHOWN)}. Correct or remove that"
+        f" entry, or revoke the old access with the annotation {FORCE_ROLLOUT}={revision}"
     )
     return HeldChange(SUSPECTED_TYPO, revision, message, ("spec.groups",), _pairs(held), rejects=revision)
 
 
-def _newly_replaced(state: BackendState, removed: list[Entry]) -> dict[Assignment, Entry]:
-    """Neither a failed lookup nor an entry from an earlier edit may delay a removal."""
-    accepted = accepted_backend(state.served)
+def replacements(state: BackendState) -> dict[Assignment, Entry]:
+    """Pair new assignments with the removed ones that they resemble. An earlier edit's entry delays no removal."""
+    removed = [entry for entry in undeclared(state) if entry.group_id]
+    accepted = accepted_backend(state.served) if removed else None
     if accepted is None:
         return {}
 
@@ -64,7 +65,7 @@ def _newly_replaced(state: BackendState, removed: list[Entry]) -> dict[Assignmen
 
     replaced = {}
     for assignment in added:
-        if assignment in state.roles.resolved or not state.was_looked_up(assignment.group):
+        if assignment in state.roles.resolved:
             continue
 
         # Another added assignment may be the real replacement, as in a demotion.
