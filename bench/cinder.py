@@ -31,7 +31,7 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 
 STEADY_SECONDS = 30.0
-MAX_GROWTH = 1.3
+MAX_GROWTH = 1.15
 MAX_RSS_MIB = 200
 _CONTROLLERS = "moorage.cinder.service.controller moorage.cinder.backend.controller"
 

@@ -136,5 +136,5 @@ async def _create_deployment(client: Client, side: str, backends: list[JsonObjec
 
 
 BACKENDS = Comparison(
-    BACKEND, "moorage.keystone.backend.controller", Path(__file__).with_name("peer_kopf.py"), backend, "backends", 2
+    BACKEND, "moorage.keystone.backend.controller", Path(__file__).with_name("peer_kopf.py"), backend, "backends", 1.5
 )
