@@ -874,12 +874,67 @@ spec:
                       description: Roles of the group's members.
                       maxItems: 32
                       x-kubernetes-list-type: atomic
+                    extraRoleAssignments:
+                      type: array
+                      items:
+                        type: object
+                        description: A role for a group, on exactly one of a project, a domain and the system.
+                        properties:
+                          role:
+                            type: string
+                            description: Name of the role.
+                            minLength: 1
+                            maxLength: 255
+                          roleDomain:
+                            type: string
+                            description: Domain of a domain-specific role.
+                            minLength: 1
+                            maxLength: 64
+                          project:
+                            type: object
+                            description: The project that the role is for.
+                            properties:
+                              name:
+                                type: string
+                                description: Name of the project.
+                                minLength: 1
+                                maxLength: 64
+                              domainName:
+                                type: string
+                                description: Domain of the project.
+                                maxLength: 64
+                            required:
+                            - name
+                          domainName:
+                            type: string
+                            description: The domain that the role is for.
+                            minLength: 1
+                            maxLength: 64
+                          system:
+                            type: boolean
+                            description: Whether the role is for the whole system.
+                          inherited:
+                            type: boolean
+                            description: Whether the role is for all projects below the project or domain instead.
+                        required:
+                        - role
+                      description: Further roles, which may be inherited, domain-specific, or on another domain or the system.
+                        Release 0.5 and earlier ignore them.
+                      maxItems: 1000
+                      x-kubernetes-list-type: atomic
                   required:
                   - name
                 description: Groups of this domain and their roles. For LDAP they are groups of the directory, and are never
                   created. For OIDC and SAML they are local groups that mapping rules target, and are created if missing.
                 maxItems: 1000
                 x-kubernetes-list-type: atomic
+              roleOwnership:
+                type: string
+                enum:
+                - Assigned
+                - All
+                description: 'Which undeclared roles of this domain''s groups are revoked. Assigned, the default: those that
+                  this backend assigned. All: every one. Setting All is held back while it would revoke any.'
               extraOptions:
                 type: object
                 additionalProperties:
@@ -1426,13 +1481,87 @@ spec:
                             required:
                             - role
                             - roleID
-                          description: Declared role assignments that existed before. They are never revoked.
+                          description: Role assignments that existed before they were declared. Only roleOwnership All revokes
+                            them.
+                          x-kubernetes-list-type: atomic
+                        extraGrants:
+                          type: array
+                          items:
+                            type: object
+                            description: One of a group's extraRoleAssignments.
+                            properties:
+                              role:
+                                type: string
+                                description: Name of the role.
+                              roleID:
+                                type: string
+                                description: Id of the role.
+                              project:
+                                type: string
+                                description: Name of the project.
+                              projectID:
+                                type: string
+                                description: Id of the project.
+                              domain:
+                                type: string
+                                description: Name of the domain, if it is not this backend's.
+                              domainID:
+                                type: string
+                                description: Id of that domain.
+                              system:
+                                type: boolean
+                                description: Whether it is on the system.
+                              inherited:
+                                type: boolean
+                                description: Whether it applies to the projects below its target.
+                            required:
+                            - role
+                            - roleID
+                          description: Like grants, for extraRoleAssignments.
+                          x-kubernetes-list-type: atomic
+                        extraPreexisting:
+                          type: array
+                          items:
+                            type: object
+                            description: One of a group's extraRoleAssignments.
+                            properties:
+                              role:
+                                type: string
+                                description: Name of the role.
+                              roleID:
+                                type: string
+                                description: Id of the role.
+                              project:
+                                type: string
+                                description: Name of the project.
+                              projectID:
+                                type: string
+                                description: Id of the project.
+                              domain:
+                                type: string
+                                description: Name of the domain, if it is not this backend's.
+                              domainID:
+                                type: string
+                                description: Id of that domain.
+                              system:
+                                type: boolean
+                                description: Whether it is on the system.
+                              inherited:
+                                type: boolean
+                                description: Whether it applies to the projects below its target.
+                            required:
+                            - role
+                            - roleID
+                          description: Like preexisting, for extraRoleAssignments.
                           x-kubernetes-list-type: atomic
                       required:
                       - name
                     description: Groups and their role assignments.
                     x-kubernetes-list-type: atomic
                     default: []
+              ownsRoles:
+                type: boolean
+                description: Whether roleOwnership All is in effect.
               metadata:
                 type: object
                 description: The identity provider's metadata document.

@@ -253,6 +253,11 @@ class Spec(Model):
         max_items=MAX_GROUPS,
         list_type="atomic",
     )
+    role_ownership: Literal["Assigned", "All"] | None = field(
+        None,
+        doc="Which undeclared roles of this domain's groups are revoked. Assigned, the default: those that this backend"
+        " assigned. All: every one. Setting All is held back while it would revoke any.",
+    )
     extra_options: dict[str, str] | None = field(
         None,
         doc="Further options of the [ldap] section by their bare name. Options that a typed field renders are refused.",
@@ -296,6 +301,15 @@ class AppliedGrant(Model):
     project_id: str | None = field(None, alias="projectID", doc="Id of the project.")
 
 
+class ExtraGrant(AppliedGrant):
+    """One of a group's extraRoleAssignments."""
+
+    domain: str | None = field(None, doc="Name of the domain, if it is not this backend's.")
+    domain_id: str | None = field(None, alias="domainID", doc="Id of that domain.")
+    system: bool | None = field(None, doc="Whether it is on the system.")
+    inherited: bool | None = field(None, doc="Whether it applies to the projects below its target.")
+
+
 class AppliedGroup(Model):
     """A group that this backend declares or previously declared."""
 
@@ -305,7 +319,15 @@ class AppliedGroup(Model):
         (), doc="Role assignments that this backend made, and revokes when they are removed.", list_type="atomic"
     )
     preexisting: tuple[AppliedGrant, ...] | None = field(
-        None, doc="Declared role assignments that existed before. They are never revoked.", list_type="atomic"
+        None,
+        doc="Role assignments that existed before they were declared. Only roleOwnership All revokes them.",
+        list_type="atomic",
+    )
+    extra_grants: tuple[ExtraGrant, ...] | None = field(
+        None, doc="Like grants, for extraRoleAssignments.", list_type="atomic"
+    )
+    extra_preexisting: tuple[ExtraGrant, ...] | None = field(
+        None, doc="Like preexisting, for extraRoleAssignments.", list_type="atomic"
     )
 
 
@@ -455,6 +477,7 @@ class Status(Model):
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."
     )
     applied: Applied | None = field(None, doc="Names and IDs of this backend's objects in Keystone.")
+    owns_roles: bool | None = field(None, doc="Whether roleOwnership All is in effect.")
     metadata: MetadataStatus | None = field(None, doc="The identity provider's metadata document.")
     service_provider: ServiceProviderStatus | None = field(None, doc="State of the SAML service provider.")
 

@@ -439,6 +439,23 @@ class RoleAssignment(Model):
     domain: bool | None = field(None, doc="Whether the role is for this backend's domain.")
 
 
+class ExtraRoleAssignment(Model):
+    """A role for a group, on exactly one of a project, a domain and the system."""
+
+    role: str = field(doc="Name of the role.", min_length=1, max_length=255)
+    role_domain: str | None = field(None, doc="Domain of a domain-specific role.", min_length=1, max_length=64)
+    project: ProjectScope | None = field(None, doc="The project that the role is for.")
+    domain_name: str | None = field(None, doc="The domain that the role is for.", min_length=1, max_length=64)
+    system: bool | None = field(None, doc="Whether the role is for the whole system.")
+    inherited: bool | None = field(
+        None, doc="Whether the role is for all projects below the project or domain instead."
+    )
+
+    @property
+    def has_one_scope(self) -> bool:
+        return sum(map(bool, (self.project, self.domain_name, self.system))) == 1
+
+
 class FederationGroup(Model):
     """A group in this backend's domain, and its roles. The group itself is never changed or deleted."""
 
@@ -446,4 +463,11 @@ class FederationGroup(Model):
     description: str | None = field(None, doc="Description, set at creation. Not allowed for LDAP.", max_length=1024)
     role_assignments: tuple[RoleAssignment, ...] | None = field(
         None, doc="Roles of the group's members.", max_items=32, list_type="atomic"
+    )
+    extra_role_assignments: tuple[ExtraRoleAssignment, ...] | None = field(
+        None,
+        doc="Further roles, which may be inherited, domain-specific, or on another domain or the system."
+        " Release 0.5 and earlier ignore them.",
+        max_items=1000,
+        list_type="atomic",
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
-from typing import Literal
+from typing import Final, Literal
 
 from moorage.core.meta import JsonObject
 
@@ -15,17 +15,28 @@ from .requests import Caller, member, quoted
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    kind: Literal["domain", "project"]
+    kind: Literal["domain", "project", "system"]
     id: str
+    inherited: bool = False
+
+
+SYSTEM: Final = Scope("system", "all")
 
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """A group's direct role assignment, by IDs."""
+    """A group's role assignment, by IDs."""
 
     group: str
     role: str
     scope: Scope
+
+    @property
+    def path(self) -> str:
+        scope = self.scope
+        target = "system" if scope.kind == "system" else f"{scope.kind}s/{quoted(scope.id)}"
+        path = f"/{target}/groups/{quoted(self.group)}/roles/{quoted(self.role)}"
+        return f"/OS-INHERIT{path}/inherited_to_projects" if scope.inherited else path
 
 
 class Access:
@@ -70,8 +81,9 @@ class Access:
             found = [role for name in needed for role in await self._caller.pages("/roles", "roles", {"name": name})]
         return _by_name(item for item in found if not item.get("domain_id"))
 
-    async def has_domain_role(self, domain: str, name: str) -> bool:
-        return name in _by_name(await self._caller.pages("/roles", "roles", {"domain_id": domain, "name": name}))
+    async def domain_role(self, domain: str, name: str) -> str:
+        """Return a domain-specific role's ID, or "" if it does not exist."""
+        return _by_name(await self._caller.pages("/roles", "roles", {"domain_id": domain, "name": name})).get(name, "")
 
     async def project(self, domain: str, name: str) -> str:
         """Return a project's ID, or "" if it does not exist."""
@@ -87,7 +99,7 @@ class Access:
         return await self._grants({"group.id": group})
 
     async def grants_on(self, scope: Scope) -> frozenset[Grant]:
-        return await self._grants({f"scope.{scope.kind}.id": scope.id})
+        return await self._grants({"scope.system" if scope == SYSTEM else f"scope.{scope.kind}.id": scope.id})
 
     async def grants_below(self, domain: str) -> frozenset[Grant]:
         """Return the grants on all projects of a domain, but not on the domain itself.
@@ -99,39 +111,35 @@ class Access:
     async def grants_with(self, role: str) -> tuple[frozenset[Grant], int]:
         """Return a role's group grants and its total number of assignments, including those of users."""
         found = await self._caller.pages("/role_assignments", "role_assignments", {"role.id": role})
-        return frozenset(grant for grant in map(_grant, found) if grant), len(found)
+        return frozenset(grant for grant in map(grant_in, found) if grant), len(found)
 
     async def _grants(self, query: dict[str, str]) -> frozenset[Grant]:
         found = await self._caller.pages("/role_assignments", "role_assignments", query)
-        return frozenset(grant for grant in map(_grant, found) if grant)
+        return frozenset(grant for grant in map(grant_in, found) if grant)
 
     async def grant(self, desired: Grant) -> None:
         """Grant a role idempotently. Raises NotFound if the group, role or scope does not exist."""
-        await self._caller.call("PUT", _path(desired))
+        await self._caller.call("PUT", desired.path)
 
     async def revoke(self, unwanted: Grant) -> None:
         """Revoke a role. Raises NotFound if it is not granted."""
-        await self._caller.call("DELETE", _path(unwanted))
+        await self._caller.call("DELETE", unwanted.path)
 
 
-def _path(grant: Grant) -> str:
-    scope = grant.scope
-    role = quoted(grant.role)
-    return f"/{scope.kind}s/{quoted(scope.id)}/groups/{quoted(grant.group)}/roles/{role}"
-
-
-def _grant(item: JsonObject) -> Grant | None:
-    """Parse an assignment, ignoring user, system and inherited ones."""
-    scope = item.get("scope") or {}
+def grant_in(item: JsonObject) -> Grant | None:
+    """Parse a listed assignment, or return None if it is a user's."""
     group = (item.get("group") or {}).get("id")
-    if not group or scope.get("OS-INHERIT:inherited_to"):
-        return None
-    role = str((item.get("role") or {}).get("id"))
-    if "domain" in scope:
-        return Grant(str(group), role, Scope("domain", str(scope["domain"].get("id"))))
+    return Grant(str(group), str(item["role"]["id"]), scope_in(item["scope"])) if group else None
+
+
+def scope_in(scope: JsonObject) -> Scope:
+    """Parse the scope of an assignment or a token."""
+    inherited = bool(scope.get("OS-INHERIT:inherited_to"))
     if "project" in scope:
-        return Grant(str(group), role, Scope("project", str(scope["project"].get("id"))))
-    return None
+        return Scope("project", str(scope["project"].get("id")), inherited)
+    if "domain" in scope:
+        return Scope("domain", str(scope["domain"].get("id")), inherited)
+    return SYSTEM
 
 
 def _by_name(items: Iterable[JsonObject]) -> dict[str, str]:

@@ -103,6 +103,6 @@ class _Finder:
             return True
 
         for domain in filter(None, (self.state.domain_id, *self.domain_ids.values())):
-            if await self.identity.access.has_domain_role(domain, name):
+            if await self.identity.access.domain_role(domain, name):
                 return True
         return False
