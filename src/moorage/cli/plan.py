@@ -102,11 +102,10 @@ def command(
 
     with open_cloud(os_cloud) as region:
         cloud = Cloud(region)
-        api = cloud.api
 
         async def work(client: Client | None, where: str) -> Report:
-            resources = await load(manifests, api.url, client, where, delete=delete)
-            return await simulate(complete(resources), api.get, api.url, allowed)
+            resources = await load(manifests, cloud.url, client, where, delete=delete)
+            return await simulate(complete(resources), cloud, allowed)
 
         if state:
             request = Request(manifests, namespace or "default", delete, prune, skipped)

@@ -14,7 +14,7 @@ from aiohttp.helpers import is_ip_address
 
 from moorage.core.addresses import Network
 
-from .client import SAFE_METHODS, Calls
+from .client import SAFE_METHODS, Calls, Servers
 from .connector import Connector
 from .ssrf import Guard
 from .tls import system_context
@@ -59,7 +59,7 @@ class Sessions:
     """Provides aiohttp sessions by purpose, the API clients (`calls`) and SSRF-protected fetches.
 
     `allowed` lists the non-public networks that `fetch`, `send` and the API clients for user-supplied URLs (`guarded`)
-    may reach.
+    may reach. A command passes its own `guarded`.
     """
 
     def __init__(
@@ -68,13 +68,15 @@ class Sessions:
         resolver: AbstractResolver | None = None,
         fence: Callable[[], None] | None = None,
         allowed: tuple[Network, ...] = (),
+        guarded: Servers | None = None,
     ) -> None:
         self._resolver = resolver
         self._fence = fence
         self._guard = Guard(allowed, resolver)
         self.send = self._guard.send
         self.calls = Calls(resolver=resolver, fence=fence)
-        self.guarded = Calls(resolver=resolver, fence=fence, socket_factory=self._guard.api_socket)
+        self._guarded = Calls(resolver=resolver, fence=fence, socket_factory=self._guard.api_socket)
+        self.guarded: Servers = guarded or self._guarded
         self._sessions: dict[tuple[str, ssl.SSLContext | None], aiohttp.ClientSession] = {}
 
     async def __aenter__(self) -> Self:
@@ -105,7 +107,7 @@ class Sessions:
 
     async def close(self) -> None:
         async with AsyncExitStack() as stack:  # closes the rest even if this task is cancelled
-            stack.push_async_callback(self.guarded.close)
+            stack.push_async_callback(self._guarded.close)
             stack.push_async_callback(self.calls.close)
             while self._sessions:
                 stack.push_async_callback(self._sessions.popitem()[1].close)

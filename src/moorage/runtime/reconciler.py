@@ -60,13 +60,14 @@ class Reconciler:
     """Reconciles the objects of one kind.
 
     Events that the previous reconcile reported are not recorded again. After a restart, an object's first reconcile
-    records events only if it wrote something.
+    records events only if it wrote something, or with `repeats_events`.
     """
 
     spec: ControllerSpec[Any, Any]
     ctx: ReconcileContext
     record_event: RecordEvent = lambda _ref, _event: None
     clusters: Clusters | None = None
+    repeats_events: bool = False
     _unavailable_since: dict[Key, datetime] = field(default_factory=dict, init=False)
     _reported: dict[Key, tuple[str, frozenset[Event]]] = field(default_factory=dict, init=False)
 
@@ -394,7 +395,7 @@ class Reconciler:
         known = self._reported.get(ref.key)
         before = known[1] if known is not None and known[0] == ref.uid else None
         self._reported[ref.key] = (ref.uid, frozenset(events))
-        if before is None and not changed:
+        if before is None and not (changed or self.repeats_events):
             return
         for event in events:
             if before is None or event not in before:

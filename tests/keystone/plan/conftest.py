@@ -6,8 +6,12 @@ from tests.keystone.plan.clouds import PROVIDER
 from moorage.app.cluster import FIELD_MANAGER, resource_named
 from moorage.app.plan.resources import load
 from moorage.app.plan.simulation import simulate
+from moorage.app.plan.transport import Reader
+from moorage.openstack.cloud_session import json_of
 from moorage.openstack.identity.errors import error_of
 from moorage.runtime.manifests.files import Manifest
+
+TOKEN = {"user": {"id": "reader"}, "system": {"all": True}}
 
 
 class Planning(Harness):
@@ -17,7 +21,7 @@ class Planning(Harness):
         writes = self.cloud.writes()
 
         resources = await load(manifests, self.auth_url, self.client if cluster else None, NAMESPACE, delete=delete)
-        report = await simulate(complete(resources), self._read, self.auth_url)
+        report = await simulate(complete(resources), Reader(self.auth_url, TOKEN, self._read))
 
         assert self.cloud.writes() == writes
         return report
@@ -25,7 +29,7 @@ class Planning(Harness):
     def _read(self, path, query):
         response = requests.get(self.auth_url + path, query, headers={"X-Auth-Token": "reader"})
         if not response.ok:
-            raise error_of(f"GET {path}", response.status_code, response.json(), ())
+            raise error_of(f"GET {path}", response.status_code, json_of(response), ())
         return response.json()
 
     async def apply(self, objects):

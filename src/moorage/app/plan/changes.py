@@ -15,7 +15,8 @@ from moorage.keystone.backend.effects import Effect
 from moorage.keystone.backend.sign_on.native_claims import ENTITY_ID, ISSUER
 from moorage.openstack.identity.requests import quoted
 
-from .overlay import ASSIGNMENT, Overlay, Write
+from .assignments import assignment_at, title_of
+from .overlay import Overlay, Write
 
 _NOT_SHOWN: Final = frozenset({"id", "links"})
 
@@ -89,17 +90,15 @@ def _flattened(obj: JsonObject) -> JsonObject:
 
 def _name(write: Write, cloud: Overlay) -> str:
     if write.kind == "config":
-        domain_id = write.path.split("/")[2]
-        return cloud.names.get(domain_id, domain_id)
+        return str(cloud.by_id("domain", write.path.split("/")[2])["name"])
 
     obj = write.before or write.after or {}
     return str(obj.get("name") or unquote(write.path.rpartition("/")[2]))
 
 
 def _title(write: Write, cloud: Overlay) -> str:
-    if match := ASSIGNMENT.fullmatch(write.path):
-        role, group, target = (cloud.names.get(id, id) for id in match.group("role", "group", "id"))
-        return f"role {role} of group {group} on {match['scope']} {target}"
+    if assignment := assignment_at(write.path):
+        return title_of(assignment, cloud.by_id)
 
     name = _name(write, cloud)
     if write.kind == "config":

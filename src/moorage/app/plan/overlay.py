@@ -1,21 +1,18 @@
 """A Keystone as it would be after some writes: reads go to the real one, and writes stay in memory.
 
-Its only way to the cloud is a function that sends a GET, so a plan cannot change anything.
+Its only way to the cloud is a Reader, so a plan cannot change anything.
 """
 
 from __future__ import annotations
 
-import asyncio
 import re
-import ssl
 import uuid
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from contextlib import suppress
 from hashlib import sha256
-from typing import Final, NamedTuple, Self
-from urllib.parse import parse_qsl
+from typing import Final, NamedTuple
 
-from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
@@ -23,12 +20,9 @@ from moorage.keystone.backend.directory.config.trial import TRIAL_PREFIX
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import Conflict, IdentityError, NotFound
 
-Query = Mapping[str, str]
-Read = Callable[[str, Query], JsonObject]
-"""Sends a GET to the real Keystone, or raises IdentityError."""
+from .assignments import assignment_at, identity_of
+from .transport import Query, Reader, Transport, named_objects
 
-ASSIGNMENT: Final = re.compile(r"/(?P<scope>domain|project)s/(?P<id>[^/]+)/groups/(?P<group>[^/]+)/roles/(?P<role>.+)")
-_TOKEN: Final = {"token": {"expires_at": "9999-01-01T00:00:00Z", "roles": [{"name": "admin"}]}}
 _DIRECTORY_USER_ID: Final = "0" * 64
 
 
@@ -42,13 +36,10 @@ class Write(NamedTuple):
     after: JsonObject | None
 
 
-class Overlay:
-    """Stands in for the controllers' HTTP client."""
+class Overlay(Transport):
+    def __init__(self, reader: Reader) -> None:
+        super().__init__(reader.token | {"roles": [{"name": "admin"}]})  # a reader may plan for an administrator
 
-    host = "keystone"
-    port = 0
-
-    def __init__(self, read: Read) -> None:
         self.on_write: Callable[[Write], None] = lambda _write: None
         self.names: dict[str, str] = {}
         """The name of every object seen so far, by ID."""
@@ -58,39 +49,25 @@ class Overlay:
         """The domains whose missing file is assumed to be installed."""
         self.assumed_groups: set[tuple[str, str]] = set()
         """The domain ID and name of each directory group that Keystone cannot look up yet."""
+        self.failures: list[IdentityError] = []
 
-        self._read = read
-        self._lock = asyncio.Lock()
-        self._responses: dict[tuple[object, ...], JsonObject | IdentityError] = {}
+        self._reader = reader
         self._written: dict[str, dict[str, JsonObject | None]] = defaultdict(dict)
-        self._assignments: dict[str, JsonObject | None] = {}
+        self._assignments: dict[object, JsonObject | None] = {}
 
-    @property
-    def failures(self) -> list[IdentityError]:
-        errors = (item for item in self._responses.values() if isinstance(item, IdentityError))
-        return [error for error in errors if not isinstance(error, NotFound)]
-
-    def server(self, _url: str, _tls: ssl.SSLContext | None = None) -> Self:
-        return self
-
-    async def close(self) -> None:
-        """There is no connection to close."""
-
-    async def send(self, call: Call, _timeout: float) -> Response:
-        path, _, query = call.target.partition("?")
-        if path == "/auth/tokens":
-            return Response(201, {"x-subject-token": "planned"}, wire.dumps(_TOKEN))
-        if "X-Auth-Token" not in dict(call.headers):  # a check of the web server
-            return Response(404, {}, b"")
-
-        async with self._lock:
-            if call.method == "GET":
-                body = await asyncio.to_thread(self._get, path, dict(parse_qsl(query)))
-            else:
-                body = await asyncio.to_thread(self._write, call.method, path, wire.loads(call.body or b"{}"))
-        return Response(200, {}, wire.dumps(body))
+    def send_anonymously(self, _base: str, _call: Call, _timeout: float) -> Response:
+        return Response(404, {}, b"")
 
     # --- reads
+
+    def by_id(self, kind: str, id: str) -> JsonObject:
+        """Return an object for a title. A known group is not read, because Keystone would bind to its directory."""
+        obj: JsonObject = {"name": id}
+        if id not in self.names or kind in ("project", "role"):
+            with suppress(IdentityError):
+                obj = self._reader.by_id(kind, id)
+
+        return obj | {"name": self.names.get(id) or obj["name"]}
 
     def find(self, path: str) -> JsonObject | None:
         collection, _, id = path.rpartition("/")
@@ -101,7 +78,7 @@ class Overlay:
 
         return self._real(path, {}).get(_kind_of(path))
 
-    def _get(self, path: str, query: Query) -> JsonObject:
+    def get(self, path: str, query: Query) -> JsonObject:
         if path == "/users":
             return self._users(query)
         if path == "/groups" and "name" in query and self._has_new_directory(query["domain_id"]):
@@ -123,28 +100,22 @@ class Overlay:
         if not self.new_ids.isdisjoint((*path.split("/"), *query.values())):
             return {}
 
-        key = (path, *query.items())
-        if key not in self._responses:
-            try:
-                body = self._read(path, query)
-            except IdentityError as error:
-                self._responses[key] = error
-            else:
-                self._responses[key] = body
-                self._note_names(body)
-
-        response = self._responses[key]
-        if isinstance(response, NotFound):
+        try:
+            body = self._reader.read(path, query)
+        except NotFound:
             return {}
-        if isinstance(response, IdentityError):
-            raise response
-        return response
+        except IdentityError as error:
+            if error not in self.failures:
+                self.failures.append(error)
+            raise
+
+        self._note_names(body)
+        return body
 
     def _note_names(self, body: JsonObject) -> None:
-        for value in body.values():
-            for item in value if isinstance(value, list) else [value]:
-                if isinstance(item, dict) and "id" in item and "name" in item:
-                    self.names[item["id"]] = item["name"]
+        for kind, item in named_objects(body):
+            latest = self._written[f"/{kind}s"].get(item["id"]) or item
+            self.names[item["id"]] = latest["name"]
 
     def _list(self, path: str, query: Query) -> JsonObject:
         name = path.rpartition("/")[2]
@@ -191,7 +162,7 @@ class Overlay:
     def _role_assignments(self, query: Query) -> JsonObject:
         """This may add assignments outside the query, which the controller ignores."""
         page = self._real("/role_assignments", query)
-        items = [item for item in page.get("role_assignments", ()) if _assignment_path(item) not in self._assignments]
+        items = [item for item in page.get("role_assignments", ()) if identity_of(item) not in self._assignments]
 
         for item in filter(None, self._assignments.values()):
             if query.get("group.id") in (None, item["group"]["id"]):
@@ -201,9 +172,9 @@ class Overlay:
 
     # --- writes
 
-    def _write(self, method: str, path: str, body: JsonObject) -> JsonObject:
-        if match := ASSIGNMENT.fullmatch(path):
-            self._assign(method, match)
+    def write(self, method: str, path: str, body: JsonObject) -> JsonObject:
+        if assignment := assignment_at(path):
+            self._assign(method, path, assignment)
             return {}
 
         fields: JsonObject = next(iter(body.values()), {})
@@ -245,13 +216,11 @@ class Overlay:
             if other["id"] != id and not wanted.isdisjoint(other.get("remote_ids") or ()):
                 raise Conflict(f"{collection}/{id}", "the remote ID is taken", 409)
 
-    def _assign(self, method: str, match: re.Match[str]) -> None:
-        scope = {match["scope"]: {"id": match["id"]}}
-        item = {"group": {"id": match["group"]}, "role": {"id": match["role"]}, "scope": scope}
+    def _assign(self, method: str, path: str, item: JsonObject) -> None:
         granted = method == "PUT"
 
-        self._assignments[match[0]] = item if granted else None
-        self.on_write(Write(method, match[0], "role_assignment", None if granted else {}, {} if granted else None))
+        self._assignments[identity_of(item)] = item if granted else None
+        self.on_write(Write(method, path, "role_assignment", None if granted else {}, {} if granted else None))
 
 
 def _is_collection(path: str) -> bool:
@@ -265,12 +234,6 @@ def _kind_of(path: str) -> str:
     if re.fullmatch(r"/domains/[^/]+/config", path):
         return "config"
     return path.split("/")[-2].removesuffix("s")
-
-
-def _assignment_path(item: JsonObject) -> str:
-    scope = "domain" if "domain" in item["scope"] else "project"
-    scope_id = item["scope"].get(scope, {}).get("id")
-    return f"/{scope}s/{scope_id}/groups/{item.get('group', {}).get('id')}/roles/{item['role']['id']}"
 
 
 def _without(fields: JsonObject, hidden: str) -> JsonObject:

@@ -1,62 +1,78 @@
 """List the group roles that a domain has before its backend enters a state.
 
-They may be those of a lost state or of an operator. The new state cannot tell, and so never revokes them.
+They may be those of a lost state or of an operator. The new state cannot tell, and so revokes them only with
+`roleOwnership: All`.
 """
 
 from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 
-from moorage.core.meta import JsonObject
-from moorage.keystone.backend.assignments import assignments_of
-from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
-from moorage.openstack.identity.errors import IdentityError, NotFound
-from moorage.openstack.identity.requests import quoted
+from moorage.app.plan.assignments import INHERITED, target_of, title_of
+from moorage.core.meta import JsonObject, key_of
+from moorage.openstack.identity.errors import IdentityError
 
 from .cloud import Cloud
 
 
 def undeclared_roles(cloud: Cloud, backends: Sequence[JsonObject]) -> Iterator[str]:
-    for backend in map(KIND.parse, backends):
+    for backend in backends:
+        if backend["spec"].get("roleOwnership") == "All":
+            continue
+
+        key = key_of(backend)
         try:
-            yield from _of_backend(cloud, backend)
+            found = list(_undeclared(cloud, backend["spec"]))
         except IdentityError as error:
-            yield f"{backend.key}: its groups may have roles that it does not declare, which cannot be read: {error}"
+            yield f"{key}: its groups may have roles that it does not declare, which cannot be read: {error}"
+            continue
+
+        yield from (f"{key}: {message}" for message in found)
+        if found:
+            yield f"{key}: to revoke every role of its groups that is not declared, set spec.roleOwnership: All"
 
 
-def _of_backend(cloud: Cloud, backend: KeystoneIdentityBackend) -> Iterator[str]:
-    domains = [item["id"] for item in cloud.read("/domains", {"name": backend.spec.domain.name})["domains"]]
+def _undeclared(cloud: Cloud, spec: JsonObject) -> Iterator[str]:
+    domains = [item["id"] for item in cloud.read("/domains", {"name": spec["domain"]["name"]})["domains"]]
     if not domains:
         return
 
-    declared = {
-        (item.group.casefold(), item.role, item.project and (item.project.name, item.project.domain.casefold()))
-        for item in assignments_of(backend.spec)
-    }
-
+    declared = {tuple(map(str.casefold, names)) for names in _declared_names(spec)}
     for item in cloud.read("/role_assignments", {})["role_assignments"]:
-        group = _object(cloud, "group", item["group"]["id"]) if "group" in item else {}
-        kind = next((name for name in ("project", "domain") if name in item["scope"]), "")
-        if group.get("domain_id") not in domains or not kind or "OS-INHERIT:inherited_to" in item["scope"]:
+        group = cloud.by_id("group", item["group"]["id"]) if "group" in item else {}
+        if group.get("domain_id") not in domains or tuple(map(str.casefold, _names(cloud, item))) in declared:
             continue
 
-        role = _object(cloud, "role", item["role"]["id"])
-        target = _object(cloud, kind, item["scope"][kind]["id"])
-        project = None
-        if "domain_id" in target:
-            project = (target["name"], _object(cloud, "domain", target["domain_id"])["name"].casefold())
-
-        if (group["name"].casefold(), role["name"], project) not in declared:
-            removal = ["openstack", "role", "remove", "--group", group["id"], f"--{kind}", target["id"], role["id"]]
-            yield (
-                f"{backend.key}: role {role['name']} of group {group['name']} on {kind} {target['name']} is not"
-                f" declared, and stays. To revoke it: {shlex.join(removal)}"
-            )
+        kind, id = target_of(item)
+        scope = [f"--{kind}", id, *(["--inherited"] if INHERITED in item["scope"] else [])]
+        removal = shlex.join(["openstack", "role", "remove", "--group", group["id"], *scope, item["role"]["id"]])
+        yield f"{title_of(item, cloud.by_id)} is not declared, and stays. To revoke it: {removal}"
 
 
-def _object(cloud: Cloud, kind: str, id: str) -> JsonObject:
-    with suppress(NotFound):
-        return dict(cloud.read(f"/{kind}s/{quoted(id)}", {})[kind])
-    return {"id": id, "name": id}
+def _declared_names(spec: JsonObject) -> Iterator[tuple[str, ...]]:
+    for group in spec.get("groups") or ():
+        for item in (*(group.get("roleAssignments") or ()), *(group.get("extraRoleAssignments") or ())):
+            project = item.get("project") or {}
+            domain = "" if item.get("system") else (project or item).get("domainName") or spec["domain"]["name"]
+            heirs = "projects" if item.get("inherited") else ""
+            yield group["name"], item["role"], item.get("roleDomain") or "", project.get("name", ""), domain, heirs
+
+
+def _names(cloud: Cloud, item: JsonObject) -> tuple[str, ...]:
+    """Return the names of an assignment in Keystone, in the order of `_declared_names`."""
+
+    def name(kind: str, id: str | None) -> str:
+        return cloud.by_id(kind, id)["name"] if id else ""
+
+    kind, id = target_of(item)
+    role = cloud.by_id("role", item["role"]["id"])
+    project = cloud.by_id(kind, id) if kind == "project" else {}
+    return (
+        name("group", item["group"]["id"]),
+        role["name"],
+        name("domain", role.get("domain_id")),
+        project.get("name", ""),
+        name("domain", id if kind == "domain" else project.get("domain_id")),
+        item["scope"].get(INHERITED, ""),
+    )

@@ -10,13 +10,14 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final, cast
+from typing import Final
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.output_folder import replace_files
-from moorage.app.plan.overlay import Overlay, Read
-from moorage.app.plan.simulation import PENDING_POLL
+from moorage.app.plan.overlay import Overlay
+from moorage.app.plan.runner import CONTROLLERS, PENDING_POLL, Runner
 from moorage.app.plan.store import Store
+from moorage.app.plan.transport import Reader
 from moorage.core.addresses import Network
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError, StorageError
@@ -24,9 +25,7 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.pause import PAUSE
 from moorage.core.secret_data import secret_data
 from moorage.files import create_directory, write_if_changed
-from moorage.http.client import Calls
-from moorage.http.sessions import Sessions
-from moorage.keystone import backend, external
+from moorage.keystone import backend
 from moorage.keystone.backend.adoption import released_files
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 from moorage.keystone.backend.observe_files import read_inputs
@@ -35,12 +34,10 @@ from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.external.web_server import INDEX_FILE
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.kube.resources import SECRETS
-from moorage.runtime.context import ReconcileContext
-from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.lockouts import Lockouts
 
 from .file import State
 
-CONTROLLERS: Final = (external.CONTROLLER, backend.CONTROLLER)
 _OWN_FOLDER: Final = ".moorage"
 _SAVED: Final = f"{_OWN_FOLDER}/secrets.json"
 
@@ -122,7 +119,7 @@ def _files(secret: JsonObject) -> Iterator[tuple[str, bytes]]:
 
 
 async def rebuild(
-    state: State, secrets: Sequence[JsonObject], read: Read, allowed: tuple[Network, ...]
+    state: State, secrets: Sequence[JsonObject], reader: Reader, allowed: tuple[Network, ...]
 ) -> list[JsonObject]:
     """Publish the state's accepted settings with today's Secrets. No directory is probed, and nothing is written."""
     assert state.keystone is not None
@@ -133,19 +130,15 @@ async def rebuild(
     objects = (merge_patch(obj, forced) for obj in (state.keystone, *map(backend.KIND.to_wire, accepted)))
     store = Store(CONTROLLERS, (*objects, *secrets))
 
-    async with Sessions(allowed=allowed) as http:
-        http.guarded = cast("Calls", Overlay(read))
-        ctx = ReconcileContext(store.client, store.cache, http)
+    async with Runner(store, Overlay(reader), allowed, Lockouts()) as runner:
 
         def is_fetching() -> bool:
-            documents = [read_inputs(ctx, item).document for item in accepted]
+            documents = [read_inputs(runner.ctx, item).document for item in accepted]
             return any(isinstance(item, Fault) and item.pending for item in documents)
 
         while is_fetching():  # noqa: ASYNC110  a fetch has its own time limit
             await asyncio.sleep(PENDING_POLL)
 
-        reconcile = Reconciler(external.CONTROLLER, ctx)
-        await reconcile(keystone)  # the first may only create the passphrase
-        await reconcile(keystone)
+        await runner.converge(())
 
     return published_in(store, keystone)

@@ -9,12 +9,13 @@ from typing import Final
 
 from moorage.app.plan.report import Obstacle, Report
 from moorage.app.plan.resources import Resources
+from moorage.app.plan.runner import CONTROLLERS, Runner
 from moorage.app.plan.simulation import ROLE_RETAINED, simulate
 from moorage.app.plan.store import Store
 from moorage.app.status import explanation, state_of
 from moorage.core.addresses import Network
 from moorage.core.errors import InputError, RefusedError
-from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.keystone.backend.adoption.policy import on_delete
 from moorage.keystone.backend.directory.config.state import IGNORED
 from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
@@ -24,14 +25,13 @@ from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.spec import Event
 
-from .cloud import Cloud
+from .cloud import Cloud, Writing
 from .declare import Request, declare
 from .file import State, read_state
 from .journal import Journal
 from .other_roles import undeclared_roles
-from .published import CONTROLLERS, read_published, rebuild, released_in, write_files
+from .published import read_published, rebuild, released_in, write_files
 from .record import own_record, read_records, reclaimed_records
-from .run import converge
 
 _PUBLISHED_REASONS: Final = (CONFIG_PROJECTED, IGNORED, "WaitingForWebServer")
 """The reasons of ConfigProjected with which a backend's files are fit to install."""
@@ -90,11 +90,11 @@ class Session:
         declared = self._resources.secrets
         published = self._published.secrets
         if not self._published.is_latest and any(map(self._resources.has_files, self._state.backends)):
-            published = await rebuild(self._state, _joined(published, declared), self._cloud.read, self._allowed)
+            published = await rebuild(self._state, _joined(published, declared), self._cloud, self._allowed)
         self._resources = replace(self._resources, secrets=_joined(published, declared))
 
         cloud = self._cloud
-        report = await simulate(complete(self._resources), cloud.read, cloud.api.url, self._allowed, self._lockouts)
+        report = await simulate(complete(self._resources), cloud, self._allowed, self._lockouts)
 
         undeclared = [Obstacle(key, "NotDeclared", _UNDECLARED) for key in self._declaration.undeclared]
         return replace(
@@ -128,18 +128,11 @@ class Session:
                 self._is_confirmed = True
             journal.before_write()
 
-        def record_event(ref: Ref, event: Event) -> None:
-            if event.reason == ROLE_RETAINED:
-                result.problems.append(f"{ref.key}: {event.reason}: {event.message}")
-            elif event.type == "Warning":
-                events.append((ref.key, event))
-
-        events: list[tuple[Key, Event]] = []
-        self._cloud.before_write = before_write
-        await converge(store, resources.declared, self._cloud, self._allowed, self._lockouts, record_event)
+        async with Runner(store, Writing(self._cloud, before_write), self._allowed, self._lockouts) as runner:
+            await runner.converge(resources.declared)
 
         backends = {key_of(obj): obj for obj in store.cache.list(BACKEND.resource)}
-        self._judge(backends, events, result)
+        self._judge(backends, runner.events, result)
         self._finish(journal, backends, result)
         return result
 
@@ -190,8 +183,10 @@ class Session:
         result.problems += [f"{key}: belongs to another Keystone" for key in self._resources.elsewhere]
 
         reported = {(key, state_of(obj).reason) for key, obj in backends.items()}
-        unreported = ((key, event) for key, event in events if (key, event.reason) not in reported)
-        result.warnings += dict.fromkeys(f"{key}: {event.reason}: {event.message}" for key, event in unreported)
+        for key, event in dict.fromkeys(events):
+            message = f"{key}: {event.reason}: {event.message}"
+            if event.type == "Warning" and (key, event.reason) not in reported:
+                (result.problems if event.reason == ROLE_RETAINED else result.warnings).append(message)
 
     def _finish(self, journal: Journal, backends: dict[Key, JsonObject], result: Result) -> None:
         """Rebuilt files have no working predecessor to fall back on, so they are written only if all are sound."""

@@ -1,0 +1,121 @@
+"""Carry the controllers' requests to Keystone for a command, which has already logged in."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Final
+from urllib.parse import parse_qsl, urlsplit
+
+from moorage.core import json as wire
+from moorage.core.meta import JsonObject
+from moorage.http.client import Call, Sender
+from moorage.http.endpoint import Response
+from moorage.openstack.identity.errors import IdentityError, NotFound
+from moorage.openstack.identity.requests import quoted
+
+Query = Mapping[str, str]
+_TOKEN_FIELDS: Final = ("user", "roles", "project", "domain", "system")
+
+
+class Reader:
+    """Reads a real Keystone, and sends each request only once. `token` is the body of the command's own token."""
+
+    def __init__(self, url: str, token: JsonObject, get: Callable[[str, Query], JsonObject]) -> None:
+        self.url = url
+        self.token: JsonObject = {name: token[name] for name in _TOKEN_FIELDS if name in token}
+
+        self._get = get
+        self._responses: dict[tuple[object, ...], JsonObject | IdentityError] = {}
+        self._objects: dict[tuple[str, str], JsonObject] = {}
+
+    def read(self, path: str, query: Query) -> JsonObject:
+        key = (path, *query.items())
+        if key not in self._responses:
+            try:
+                body = self._get(path, query)
+            except IdentityError as error:
+                self._responses[key] = error
+            else:
+                self._responses[key] = body
+                self._objects |= {(kind, item["id"]): item for kind, item in named_objects(body)}
+
+        response = self._responses[key]
+        if isinstance(response, IdentityError):
+            raise response
+        return response
+
+    def by_id(self, kind: str, id: str) -> JsonObject:
+        """Return an object as it was last read. A missing one has its ID as its name."""
+        with suppress(NotFound):
+            return self._objects.get((kind, id)) or self.read(f"/{kind}s/{quoted(id)}", {})[kind]
+        return {"id": id, "name": id}
+
+    def forget_reads(self) -> None:
+        self._responses.clear()
+
+
+def named_objects(body: JsonObject) -> Iterator[tuple[str, JsonObject]]:
+    """Yield the objects of a response, each with its kind."""
+    for name, value in body.items():
+        for item in value if isinstance(value, list) else [value]:
+            if isinstance(item, dict) and "id" in item and "name" in item:
+                yield name.removesuffix("s"), item
+
+
+class Transport(ABC):
+    """Replaces the controllers' HTTP client, and handles one request at a time. `writes` counts the successful ones."""
+
+    def __init__(self, token: JsonObject) -> None:
+        self.writes = 0
+        self._token = token | {"expires_at": "9999-01-01T00:00:00Z"}
+        self._lock = asyncio.Lock()
+
+    @abstractmethod
+    def get(self, path: str, query: Query) -> JsonObject: ...
+
+    @abstractmethod
+    def write(self, method: str, path: str, body: JsonObject) -> JsonObject: ...
+
+    @abstractmethod
+    def send_anonymously(self, base: str, call: Call, timeout: float) -> Response:
+        """Send a check of the web server or of a login method."""
+
+    def server(self, url: str, _tls: ssl.SSLContext | None = None) -> Sender:
+        address = urlsplit(url)
+        return _Server(self, url, address.hostname or "", address.port or (443 if address.scheme == "https" else 80))
+
+    async def send(self, base: str, call: Call, timeout: float) -> Response:
+        async with self._lock:
+            return await asyncio.to_thread(self._respond, base, call, timeout)
+
+    def _respond(self, base: str, call: Call, timeout: float) -> Response:
+        path, _, query = call.target.partition("?")
+        body = wire.loads(call.body or b"{}")
+
+        if "X-Auth-Token" not in dict(call.headers):
+            if body and "password" in body["auth"]["identity"]:  # the controllers' password is only a placeholder
+                return Response(201, {"x-subject-token": "placeholder"}, wire.dumps({"token": self._token}))
+            return self.send_anonymously(base, call, timeout)
+
+        if call.method == "GET":
+            response = self.get(path, dict(parse_qsl(query, keep_blank_values=True)))
+        else:
+            response = self.write(call.method, path, body)
+            self.writes += 1
+        return Response(200, {}, wire.dumps(response))
+
+
+@dataclass(frozen=True, slots=True)
+class _Server:
+    transport: Transport
+    url: str
+    host: str
+    port: int
+
+    async def send(self, call: Call, timeout: float) -> Response:
+        return await self.transport.send(self.url, call, timeout)
