@@ -42,12 +42,14 @@ class Federated:
     roles: dict[str, Item] = field(default_factory=dict)
     projects: dict[str, Item] = field(default_factory=dict)
     grants: set[tuple[str, str, str, str]] = field(default_factory=set)
-    """Scope kind, scope ID, group ID and role ID."""
+    """Scope kind, scope ID, group ID and role ID. The kind may also be `system`, or end in ` inherited`."""
 
     def routes(self) -> Iterable[web.RouteDef]:
         idp, mapping = "/v3/OS-FEDERATION/identity_providers", "/v3/OS-FEDERATION/mappings"
         one, protocol = f"{idp}/{{id}}", f"{idp}/{{id}}/protocols/{{protocol}}"
         grant = "/v3/{kind:domains|projects}/{scope}/groups/{group}/roles/{role}"
+        inherited = grant.replace("/v3", "/v3/OS-INHERIT") + "/{inherited:inherited_to_projects}"
+        others = (inherited, "/v3/{kind:system}/groups/{group}/roles/{role}")
         return [
             web.get(idp, self._list_providers), web.get(one, self._get_provider), web.put(one, self._put_provider),
             web.patch(one, self._patch_provider), web.delete(one, self._delete_provider),
@@ -62,6 +64,9 @@ class Federated:
             web.get("/v3/projects", self._list_projects), web.post("/v3/projects", self._post_project),
             web.get("/v3/role_assignments", self._list_grants),
             web.put(grant, self._put_grant), web.delete(grant, self._delete_grant),
+            *(web.put(path, self._put_grant) for path in others),
+            *(web.delete(path, self._delete_grant) for path in others),
+            web.get("/v3/{kind:role|project|user}s/{id}", self._get_by_id),
         ]  # fmt: skip
 
     # --- for tests
@@ -259,6 +264,11 @@ class Federated:
         group = self.groups.get(request.match_info["id"])
         return web.json_response({"group": group}) if group else absent("group", request.match_info["id"])
 
+    async def _get_by_id(self, request: web.Request) -> web.Response:
+        kind, id = request.match_info["kind"], request.match_info["id"]
+        found = getattr(self, f"{kind}s").get(id)
+        return web.json_response({kind: {"enabled": True, **found}}) if found else absent(kind, id)
+
     async def _post_group(self, request: web.Request) -> web.Response:
         return self._post(self.groups, "group", (await request.json())["group"])
 
@@ -308,9 +318,11 @@ class Federated:
         for item in sorted(self.grants):
             if any(name in request.query and request.query[name] != item[place] for name, place in desired.items()):
                 continue
-            scope = request.query.get(f"scope.{item[0][:-1]}.id")
+            kind = item[0].split()[0].removesuffix("s")
+            inherited = {"OS-INHERIT:inherited_to": "projects"} if item[0].endswith("inherited") else {}
+            scope = request.query.get(f"scope.{kind}.id")
             other = request.query.get("scope.domain.id", request.query.get("scope.project.id"))
-            if "include_subtree" in request.query and item[0] == "projects":
+            if "include_subtree" in request.query and kind == "project":
                 below = self.projects[item[1]]["domain_id"] == other or item[1] == other
             else:
                 below = other is None or scope == item[1]
@@ -318,7 +330,7 @@ class Federated:
                 continue
             found.append(
                 {
-                    "scope": {item[0][:-1]: {"id": item[1]}},
+                    "scope": {kind: {"all": True} if kind == "system" else {"id": item[1]}, **inherited},
                     "group": {"id": item[2]},
                     "role": {"id": item[3]},
                     "links": {},
@@ -328,8 +340,9 @@ class Federated:
 
     def _grant_of(self, request: web.Request) -> tuple[tuple[str, str, str, str], web.Response | None]:
         info = request.match_info
-        scopes = self.domains if info["kind"] == "domains" else self.projects
-        found = (info["kind"], info["scope"], info["group"], info["role"])
+        scopes = {"domains": self.domains, "projects": self.projects, "system": {"all": {}}}[info["kind"]]
+        kind = info["kind"] + (" inherited" if "inherited" in info else "")
+        found = (kind, info.get("scope", "all"), info["group"], info["role"])
         for what, table, id in (
             ("role", self.roles, found[3]),
             (info["kind"][:-1], scopes, found[1]),

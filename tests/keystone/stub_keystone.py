@@ -145,6 +145,7 @@ class StubKeystone:
         self.tokens.add(token)
         end = (datetime.now(UTC) + self.lifetime).strftime("%Y-%m-%dT%H:%M:%S.000000Z")
         body = {"token": {"expires_at": end, "methods": ["password"], "project": {"id": ADMIN_PROJECT}}}
+        body["token"]["user"] = {"id": "administrator"}
         body["token"]["roles"] = [{"name": name} for name in self.roles]
         return web.json_response(body, status=201, headers={"X-Subject-Token": token})
 

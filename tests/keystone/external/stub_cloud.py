@@ -34,6 +34,8 @@ class StubCloud(StubKeystone):
     bind_password: str = BIND_PASSWORD
     enabled: bool | str = True
     failed_binds: int = 0
+    memberships: tuple = ()
+    lists_groups: bool = False
     redirect: str = ""
     methods: tuple = ("password", "token", "openid")
 
@@ -138,7 +140,7 @@ class StubCloud(StubKeystone):
         return web.json_response({"users": [{"id": "1" * 64, "name": USER, "enabled": self.enabled}]})
 
     async def _groups_of_user(self, _request):
-        return web.json_response({"groups": []})
+        return web.json_response({"groups": [{"id": id} for id in self.memberships]})
 
     async def _list_groups(self, request):
         domain = request.query.get("domain_id")
@@ -148,8 +150,9 @@ class StubCloud(StubKeystone):
         if (failure := self._bind_error(ldap)) is not None:
             return failure
 
-        wanted = request.query["name"].lower()  # listing a directory's groups is a bug
-        ids = [self.map_group(domain, id) for id, name in self.directory_groups.items() if name.lower() == wanted]
+        wanted = request.query.get("name", "").lower()
+        assert wanted or self.lists_groups, "a directory may have 100,000 groups"
+        ids = [self.map_group(domain, id) for id, name in self.directory_groups.items() if wanted in ("", name.lower())]
         return web.json_response({"groups": [self.federated.groups[id] for id in ids]})
 
     async def _put_directory_grant(self, request):

@@ -19,6 +19,7 @@ HOLD_SECONDS: Final = 5.0
 """The operator gets this long to notice a fix that leaves the generation unchanged, such as an edited Secret."""
 _RECOVERY_SECONDS: Final = 90.0
 """Long enough for another probe of a server that was only restarting."""
+_NEED_REVISION: Final = (*causes.TYPOS, causes.REVOKES_ROLES)
 _DURING_ROLLOUT: Final = (causes.REMOVES_ASSIGNMENTS, "WaitingForScheduler")
 """A resource with one of these holds may still be on its way to Ready."""
 
@@ -37,12 +38,12 @@ def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
 
 
 def _grace(obj: JsonObject, held: HeldChange, *, after_change: bool) -> float | None:
-    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause not in causes.TYPOS):
+    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause not in _NEED_REVISION):
         return None
 
     if held.cause == causes.SUSPECTED_TYPO and _is_rolling_out(obj):
         return None  # the new settings may find the name
-    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS, *causes.TYPOS):
+    if held.cause in (*causes.EDITS, causes.ADOPTION_DIFFERS, *_NEED_REVISION):
         return HOLD_SECONDS
     if not after_change or held.cause in _DURING_ROLLOUT:
         return None

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from moorage.keystone.types.backend import Spec
-from moorage.keystone.types.federation import FederationGroup
+from moorage.keystone.types.federation import ExtraRoleAssignment, FederationGroup, ProjectScope
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,18 +19,36 @@ class Project:
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """A group's declared role assignment, by names. Without a project, it applies to the backend's domain."""
+    """A group's declared role assignment, by names. Without a target, it applies to the backend's domain."""
 
     group: str
     role: str
     project: Project | None = None
+    domain: str = ""
+    system: bool = False
+    inherited: bool = False
+    role_domain: str = ""
+    is_extra: bool = field(default=False, compare=False)
 
     @property
     def names(self) -> tuple[str, str, str]:
-        return self.group.casefold(), self.role, self.project.name if self.project else ""
+        project = self.project.name if self.project else None
+        place = place_of(project, self.domain, system=self.system, inherited=self.inherited)
+        return self.group.casefold(), self.role, place
 
     def __str__(self) -> str:
-        return f"role {self.role!r} of group {self.group!r} on {self.project or 'the domain'}"
+        suffix = f" of domain {self.project.domain!r}" if self.project else ""
+        return f"role {self.role!r} of group {self.group!r} on {self.names[2]}{suffix}"
+
+
+def place_of(project: str | None, domain: str | None, *, system: bool | None, inherited: bool | None) -> str:
+    """Name the target of an assignment."""
+    if system:
+        return "the system"
+
+    target = f"domain {domain!r}" if domain else "the domain"
+    target = f"project {project!r}" if project else target
+    return f"the projects below {target}" if inherited else target
 
 
 def group_names(spec: Spec) -> list[str]:
@@ -38,13 +56,34 @@ def group_names(spec: Spec) -> list[str]:
 
 
 def assignments_of(spec: Spec) -> tuple[Assignment, ...]:
+    home = spec.domain.name
     found = []
     for group in spec.groups or ():
-        for item in group.role_assignments or ():
-            project = Project(item.project.domain_name or spec.domain.name, item.project.name) if item.project else None
-            found.append(Assignment(group.name, item.role, project))
+        found += [
+            Assignment(group.name, item.role, _project(item.project, home)) for item in group.role_assignments or ()
+        ]
+
+        # An entry that bypassed admission must not be read as one for the backend's domain.
+        found += [_extra(group.name, item, home) for item in group.extra_role_assignments or () if item.has_one_scope]
 
     return tuple(dict.fromkeys(found))
+
+
+def _project(scope: ProjectScope | None, home: str) -> Project | None:
+    return Project(scope.domain_name or home, scope.name) if scope else None
+
+
+def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
+    return Assignment(
+        group,
+        item.role,
+        _project(item.project, home),
+        domain="" if item.domain_name == home else item.domain_name or "",
+        system=bool(item.system),
+        inherited=bool(item.inherited),
+        role_domain=item.role_domain or "",
+        is_extra=True,
+    )
 
 
 def narrowed_groups(accepted: Spec, declared: Spec) -> tuple[FederationGroup, ...] | None:
@@ -52,5 +91,9 @@ def narrowed_groups(accepted: Spec, declared: Spec) -> tuple[FederationGroup, ..
     if not set(assignments_of(declared)) < set(assignments_of(accepted)):
         return accepted.groups
 
-    roles = {group.name: group.role_assignments for group in declared.groups or ()}
-    return tuple(item.model_copy(update={"role_assignments": roles.get(item.name)}) for item in accepted.groups or ())
+    groups = {group.name: group for group in declared.groups or ()}
+    lists = ("role_assignments", "extra_role_assignments")
+    return tuple(
+        item.model_copy(update={name: getattr(groups.get(item.name), name, None) for name in lists})
+        for item in accepted.groups or ()
+    )

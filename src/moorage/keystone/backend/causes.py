@@ -36,6 +36,9 @@ TRIAL_FAILED: Final = "TrialFailed"
 
 REMOVES_ASSIGNMENTS: Final = "RemovesAssignments"
 """Only the mapping's schema version is held back."""
+REVOKES_ROLES: Final = "RevokesRoles"
+"""Only roleOwnership All is held back."""
+
 SUSPECTED_TYPO: Final = "SuspectedTypo"
 """Only the removal of a role assignment is held back."""
 MAPPING_REJECTED: Final = "MappingRejected"

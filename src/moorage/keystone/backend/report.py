@@ -24,6 +24,7 @@ from .directory.state import DirectoryState
 from .federation import report as federation
 from .ldap import result as probe_result
 
+_UNDECLARED_ROLES: Final = ("RoleRetained", "RoleProtected", "RolesNotCompared")
 REASONS: Final = {
     DOMAIN_READY: (
         "DomainProvisioned", "DomainAdopted", "KeystoneNotFound", "WaitingForKeystoneAPI", "AdminSecretUnavailable",
@@ -39,7 +40,7 @@ REASONS: Final = {
     MAPPINGS_READY: (
         "MappingsApplied", "NoMappingRules", "RoleOrProjectNotFound", "IdentityAPIError", "ApplyingMappings",
         "ForeignFederationObject", "DomainNotReady", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK,
-        "IdentityProviderNotFound", "MappingSchemaUnsupported",
+        "IdentityProviderNotFound", "MappingSchemaUnsupported", *_UNDECLARED_ROLES,
     ),
     CONFIG_PROJECTED: (
         "ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK, "ConfigurationIgnored",
@@ -48,7 +49,8 @@ REASONS: Final = {
     ),
     ROLES_READY: (
         "RolesAssigned", "GroupNotFound", "GroupAmbiguous", "RoleOrProjectNotFound", "AssigningRoles",
-        "WaitingForDirectory", "WaitingForConfigProjection", "DomainNotReady", "IdentityAPIError",
+        "WaitingForDirectory", "WaitingForConfigProjection", "DomainNotReady", "IdentityAPIError", CHANGE_HELD_BACK,
+        *_UNDECLARED_ROLES,
     ),
     DIRECTORY_REACHABLE: probe_result.REASONS,
     READY: (
@@ -66,7 +68,7 @@ EVENTS: Final = (
     "FederationGroupCreated", "FederationGroupReleased", "RolesGranted", "RoleRevoked", "FederationObjectsDeleted",
     "FederationTeardownFailed", "NoMappingRules", "RoleOrProjectNotFound", "ForeignFederationObject", "RemoteIDTaken",
     "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped", "MappingRetained",
-    "MappingEditBypassed",
+    "MappingEditBypassed", "UserRolesFound",
     "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK, "KeystoneVulnerable", "OwnedByAnotherBackend",
     "AdoptedProviderDisabled", "IdentityProviderNotFound", "IdentityProviderReleased", "Released", "ReleaseFailed",
     "RoleRetained", "GroupNotFound", "GroupAmbiguous", "WaitingForDirectory", "Deleting", "DomainConfigWritten",

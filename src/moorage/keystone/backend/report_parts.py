@@ -30,7 +30,7 @@ from . import advisories, causes
 from .decide_config import has_no_conflicts
 from .holds import identity_gate
 from .render_inputs import Fault
-from .roles import record as role_record
+from .roles.ownership import retention_notes
 from .rule import RuleResult
 from .state import BackendState
 
@@ -206,9 +206,12 @@ def events_of(
     return (*events, *(Event("Warning", reason, message) for reason, message in dict.fromkeys(warnings)))
 
 
-def retained_roles(state: BackendState) -> list[Event]:
-    why = "stays, because this backend did not assign it; to revoke it, use `openstack role remove`"
-    return [Event("Warning", "RoleRetained", f"{entry} {why}") for entry in role_record.retained(state)]
+def role_warnings(state: BackendState) -> list[Event]:
+    events = [Event("Warning", "RoleRetained", note) for note in retention_notes(state)]
+    comparison = state.roles.comparison
+    if comparison and comparison.user_roles:
+        events.append(Event("Warning", "UserRolesFound", comparison.user_roles))
+    return events
 
 
 def _warnings(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> Iterator[tuple[str, str]]:

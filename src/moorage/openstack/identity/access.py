@@ -52,10 +52,14 @@ class Access:
         return _named(await self._caller.pages("/groups", "groups", {"domain_id": domain, "name": name}), name)
 
     async def has_group(self, id: str) -> bool:
+        return bool(await self.find("group", id))
+
+    async def find(self, kind: str, id: str) -> JsonObject:
+        """Return a user, group, role, project or domain. It is empty if it does not exist."""
         try:
-            return bool(await self._caller.call("GET", f"/groups/{quoted(id)}"))
+            return member(await self._caller.call("GET", f"/{kind}s/{quoted(id)}"), kind, "id")
         except NotFound:
-            return False
+            return {}
 
     async def directory_groups(self, domain: str, name: str) -> list[str]:
         """Return the ID of each group that the domain's directory finds by this name, which need not be unique."""

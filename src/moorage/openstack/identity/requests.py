@@ -77,6 +77,9 @@ class Caller:
         """Return the names of the token's roles, logging in if necessary."""
         return (await self._token()).roles
 
+    async def own_holder(self) -> JsonObject:
+        return (await self._token()).holder
+
     async def pages(self, path: str, collection: str, query: Mapping[str, str]) -> list[JsonObject]:
         """Return every item of a list.
 
@@ -205,6 +208,7 @@ class Caller:
             expires,
             _owner_ids(token),
             tuple(str(role.get("name")) for role in _items(token, "roles")),
+            {name: token[name] for name in ("user", "project", "domain", "system") if name in token},
         )
 
     def _credentials(self) -> JsonObject:

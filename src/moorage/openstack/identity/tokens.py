@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final
 
+from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
 from .errors import Unauthorized
@@ -51,6 +52,8 @@ class Token:
     expires: datetime
     grounds: tuple[str, ...] = ()
     roles: tuple[str, ...] = ()
+    holder: JsonObject = field(default_factory=dict, compare=False)
+    """The user and the scope, as in the login's response."""
 
 
 @dataclass

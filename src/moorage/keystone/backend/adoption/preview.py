@@ -27,7 +27,7 @@ def deletion_effects(obj: JsonObject) -> Iterator[str]:
 
     yield from _settings(backend)
 
-    grants = sum(len(group.grants) for group in applied_of(backend).groups)
+    grants = sum(len(group.grants) + len(group.extra_grants or ()) for group in applied_of(backend).groups)
     if backend.spec.ldap and grants:
         verb = "keeps" if on_delete(backend) == "Release" else "revokes"
         yield f"{verb} the role assignments that it made for directory groups ({grants})"

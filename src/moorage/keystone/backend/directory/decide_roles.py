@@ -12,6 +12,7 @@ from moorage.core.outcome import Failed, Waiting
 from moorage.keystone.backend.adoption.policy import on_delete
 from moorage.keystone.backend.assignments import group_names
 from moorage.keystone.backend.roles.decide import names_are_resolved, roles_are_granted, undeclared_roles_are_revoked
+from moorage.keystone.backend.roles.ownership import claims_all_roles, no_undeclared_role_remains
 from moorage.keystone.backend.roles.record import assigned, covers_grants, revocations
 from moorage.keystone.backend.roles.state import RevokeRoles, RolePlan
 from moorage.keystone.backend.rule import OBJECT_POLL, POLL, RuleResult, Rules, evaluate
@@ -23,6 +24,10 @@ from .decide_config import CONFIG_RULES
 from .state import DirectoryState
 
 _NAMES_SHOWN: Final = 5
+
+
+def declares_roles(state: DirectoryState) -> bool:
+    return bool(state.served.spec.groups) or claims_all_roles(state)
 
 
 def may_look_up_groups(state: DirectoryState) -> bool:
@@ -77,7 +82,7 @@ def _refused_bind(state: DirectoryState) -> str:
 
 def groups_were_looked_up(state: DirectoryState) -> RuleResult:
     lookup = state.group_lookup
-    if lookup is None or lookup.done or not state.served.spec.groups:
+    if lookup is None or lookup.done or not declares_roles(state):
         return None
     if lookup.error:
         return Failed("IdentityAPIError", lookup.error, keep=True)
@@ -132,6 +137,7 @@ DIRECTORY_ROLE_RULES: Final[Rules[DirectoryState]] = (
     groups_are_unambiguous,
     groups_are_found,
     names_are_resolved,
+    no_undeclared_role_remains,
 )
 
 

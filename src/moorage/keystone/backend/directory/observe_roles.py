@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from moorage.keystone.backend.assignments import Assignment, group_names
 from moorage.keystone.backend.caches import shared_cache
+from moorage.keystone.backend.roles.comparison import with_other_roles
 from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
 from moorage.keystone.backend.roles.record import recorded_groups, undeclared
 from moorage.keystone.backend.roles.state import GroupLookup, Roles
@@ -18,7 +19,7 @@ from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
 
 from .caches import DirectoryCaches
-from .decide_roles import directory_may_be_used, may_look_up_groups
+from .decide_roles import declares_roles, directory_may_be_used, may_look_up_groups
 from .group_backoff import GROUP_LOOKUP, attempts_of, backoff_reason, note_failure
 from .group_cache import GroupCache
 from .lookups import keystone_credential
@@ -28,23 +29,37 @@ from .state import DirectoryState
 async def with_directory_roles(ctx: ReconcileContext, state: DirectoryState) -> DirectoryState:
     """Call this last, because it depends on whether the configuration is in effect."""
     spec = state.served.spec
-    if spec.type != "LDAP" or not (spec.groups or recorded_groups(state.served)):
+    if spec.type != "LDAP" or not (declares_roles(state) or recorded_groups(state.served)):
         return state
 
     state = replace(state, group_lookup=GroupLookup(backoff=backoff_reason(ctx, state)))
-    if state.identity is None or state.terminating or not spec.groups:
+    if state.identity is None or state.terminating:
         return state
-    if not may_look_up_groups(state):
-        return await _with_tested_replacements(ctx, state, state.identity)
+
+    identity = state.identity
+    if declares_roles(state) and may_look_up_groups(state):
+        state = await _with_declared_roles(ctx, state, identity)
+    else:
+        state = await _with_tested_replacements(ctx, state, identity)
+
+    if state.found is None or directory_may_be_used(state):
+        return state
+    return await with_other_roles(
+        ctx, state, identity, is_resolved=bool(state.group_lookup and state.group_lookup.done)
+    )
+
+
+async def _with_declared_roles(ctx: ReconcileContext, state: DirectoryState, identity: Identity) -> DirectoryState:
+    spec = state.served.spec
 
     try:
         groups = _group_cache(ctx, state)
-        roles = await _look_up(ctx, state, state.identity, groups, groups.due(group_names(spec)))
+        roles = await _look_up(ctx, state, identity, groups, groups.due(group_names(spec)))
 
         # A name may have moved to another group, or become ambiguous, so an old lookup never leads to a grant.
         to_grant = {item.group for item, grant in roles.resolved.items() if grant not in roles.grants}
         if expired := groups.expired(sorted(to_grant), ctx.now()):
-            roles = await _look_up(ctx, state, state.identity, groups, expired)
+            roles = await _look_up(ctx, state, identity, groups, expired)
     except IdentityError as error:
         note_failure(ctx, state, error)
         return replace(state, group_lookup=GroupLookup(error=str(error)))

@@ -25,9 +25,10 @@ from moorage.keystone.backend.report_parts import (
     first_hold,
     for_generation,
     ready_condition,
-    retained_roles,
+    role_warnings,
 )
 from moorage.keystone.backend.roles import record as role_record
+from moorage.keystone.backend.roles.ownership import claims_all_roles, held_ownership, ownership_status, roles_note
 from moorage.keystone.backend.roles.typos import suspected_typo
 from moorage.keystone.backend.rule import RuleResult, evaluate
 from moorage.keystone.types.backend import CONFIG_PROJECTED, DIRECTORY_REACHABLE, DOMAIN_READY, ROLES_READY, Applied
@@ -39,7 +40,7 @@ from .config.adoption import adoption_after
 from .config.decide import ANNOUNCEMENT
 from .decide import DOMAIN_RULES
 from .decide_config import CONFIG_RULES
-from .decide_roles import DIRECTORY_ROLE_RULES
+from .decide_roles import DIRECTORY_ROLE_RULES, declares_roles
 from .health import directory_checks
 from .state import DirectoryState
 
@@ -63,15 +64,15 @@ def report(state: DirectoryState, outcome: Outcome) -> Report:
 
     is_stored = state.external is not None and config_record.is_current(state, state.external)
     status = _domain(state, domain) | _records(state, outcome) | _rejection(state)
-    status |= accepted_status(state, in_effect=state.mount.current or is_stored)
+    status |= ownership_status(state) | accepted_status(state, in_effect=state.mount.current or is_stored)
 
     warnings = [("DirectoryProbeFailed", f"{failure.reason}: {failure.message}")] if failure else []
     return Report(
         found,
         status,
-        events_of(state, outcome, found, retained_roles(state) if state.group_lookup else (), warnings),
+        events_of(state, outcome, found, role_warnings(state) if state.group_lookup else (), warnings),
         checks=checks_of(state, (*directory_checks(state), *changed_id_checks(state))),
-        held=combined((first_hold(domain_result, config_result), suspected_typo(state))),
+        held=combined((first_hold(domain_result, config_result), suspected_typo(state), held_ownership(state))),
     )
 
 
@@ -119,17 +120,22 @@ def _directory(state: DirectoryState) -> tuple[Condition, ...]:
 
 def _roles(state: DirectoryState, blocker: RuleResult) -> tuple[Condition, ...]:
     """Only an LDAP backend that declares groups, or has yet to revoke their roles, has this condition."""
-    if state.group_lookup is None or not (state.served.spec.groups or role_record.assigned(state)):
+    if state.group_lookup is None or not (
+        declares_roles(state) or role_record.assigned(state) or role_record.retained(state)
+    ):
         return ()
 
     result = blocker or evaluate(DIRECTORY_ROLE_RULES, state)
     if result is None:
         counts = f"{len(state.assignments)} role assignments of {len(state.roles.groups)} groups"
-        note = role_record.preexisting_note(role_record.groups_after(state, creating=True))
+        note = roles_note(state, role_record.groups_after(state, creating=True))
         return (conditions.true(ROLES_READY, "RolesAssigned", f"{counts} are applied{note}"),)
 
     stored = state.stored(ROLES_READY)
     is_transient = isinstance(result, Waiting | Failed) and result.keep
+    has_failed = isinstance(result, Failed) or bool(state.group_lookup.backoff)
+    if has_failed and claims_all_roles(state):
+        is_transient = False  # the stored condition says that there are no other roles
     if is_transient and stored and stored.is_true and not stored.predates(state.served.metadata.generation):
         return (stored,)
     if blocker is not None:

@@ -9,6 +9,7 @@ from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject
 from moorage.core.urls import without_user
 from moorage.keystone.backend.adoption.changes import may
+from moorage.keystone.backend.assignments import Assignment
 from moorage.keystone.backend.edits import id_source
 from moorage.keystone.backend.effects import Effect, of_mappings, of_rules
 from moorage.keystone.backend.sign_on import remote_id_variables
@@ -66,7 +67,7 @@ def provider_changes(state: FederationState) -> Iterator[Edit]:
 
     added = [item for item in state.assignments if state.roles.resolved.get(item) not in state.roles.grants]
     if added:
-        roles = ", ".join(f"role {item.role} for {item.group} on {item.project or 'the domain'}" for item in added)
+        roles = ", ".join(map(_described, added))
         yield Edit("spec.groups", "", roles, may(Effect.WIDENS_ACCESS))
 
 
@@ -89,3 +90,8 @@ def _attribute_changes(spec: Spec, attribute: str) -> Iterator[Edit]:
             f" change that to {variables[0]} in Keystone"
         )
         yield Edit(f"spec.{spec.type.lower()}.remoteIDAttribute", attribute, variables[0], effect)
+
+
+def _described(item: Assignment) -> str:
+    """The revision that forces an adoption depends on this text."""
+    return str(item) if item.is_extra else f"role {item.role} for {item.group} on {item.project or 'the domain'}"

@@ -19,6 +19,7 @@ from moorage.keystone.backend.decide_domain import (
     managed_domain_exists,
 )
 from moorage.keystone.backend.plan import Plan
+from moorage.keystone.backend.roles.ownership import claims_all_roles
 from moorage.keystone.backend.rule import HEALTHY_POLL, OBJECT_POLL, RuleResult, Rules, combine, evaluate
 from moorage.keystone.backend.sign_on.objects import DisableProvider
 from moorage.runtime.spec import Finalized
@@ -53,7 +54,7 @@ def _next_step(state: FederationState) -> Plan | Outcome | Finalized:
 
     if state.objects and state.objects.awaits_references:
         return Done(after=OBJECT_POLL)
-    return Done(after=HEALTHY_POLL) if state.is_external else Done()
+    return Done(after=HEALTHY_POLL) if state.is_external or claims_all_roles(state) else Done()
 
 
 def lost_domain_disables_provider(state: FederationState) -> RuleResult:

@@ -8,6 +8,7 @@ from moorage.core.edits import HeldChange
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.backend.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
 from moorage.keystone.backend.roles.decide import names_are_resolved, roles_are_granted, undeclared_roles_are_revoked
+from moorage.keystone.backend.roles.ownership import no_undeclared_role_remains
 from moorage.keystone.backend.roles.state import RolePlan
 from moorage.keystone.backend.rule import OBJECT_POLL, RuleResult, Rules, failed
 from moorage.keystone.backend.sign_on.desired import why_no_rules
@@ -125,4 +126,9 @@ LOGIN_PREREQUISITES: Final[Rules[FederationState]] = (
     roles_are_granted,
     names_are_resolved,
 )
-MAPPING_RULES: Final[Rules[FederationState]] = (*LOGIN_PREREQUISITES, no_rule_is_held, schema_is_current)
+MAPPING_RULES: Final[Rules[FederationState]] = (
+    *LOGIN_PREREQUISITES,
+    no_rule_is_held,
+    schema_is_current,
+    no_undeclared_role_remains,
+)

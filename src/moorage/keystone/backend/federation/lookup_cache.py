@@ -62,6 +62,7 @@ class ObjectCache:
         """Cache a complete lookup, unless the backend is waiting for a change in Keystone."""
         waiting = state.found is None and (state.adopts or (isinstance(state.lookup, Lookup) and state.lookup.named))
         waiting = waiting or _has_unmarked_provider(state) or bool(state.objects and state.objects.awaits_references)
+        waiting = waiting or bool(state.roles.comparison and not state.roles.comparison.is_clean)
         if isinstance(state.lookup, Lookup) and state.objects and not waiting and not state.terminating:
             self._entries[state.served.key] = _Entry(
                 fingerprint_of(state), now, state.lookup, state.objects, state.roles

@@ -278,3 +278,12 @@ def _check_group(path: str, group: FederationGroup) -> Iterator[FieldError]:
             yield required(f"{where}.role")
         if (role.project is not None) == bool(role.domain):
             yield invalid(where, role.role, "exactly one of project or domain must be set")
+
+    for index, extra in enumerate(group.extra_role_assignments or ()):
+        where = f"{path}.extraRoleAssignments[{index}]"
+        if not extra.has_one_scope:
+            yield invalid(where, extra.role, "exactly one of project, domainName or system must be set")
+        if extra.system and (extra.inherited or extra.role_domain):
+            yield invalid(
+                where, extra.role, "a system role is global and not inherited: remove roleDomain and inherited"
+            )

@@ -14,6 +14,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.caches import shared_cache
+from moorage.keystone.backend.roles.comparison import with_other_roles
 from moorage.keystone.backend.roles.lookup import NameCache, observe_roles
 from moorage.keystone.backend.sign_on.desired import DesiredObjects, adoption_of, applied_of, recorded_provider
 from moorage.keystone.backend.sign_on.objects import FederationObjects
@@ -60,7 +61,8 @@ async def with_objects(ctx: ReconcileContext, state: FederationState, identity: 
     groups = await _groups(state, desired, identity)
     roles = await observe_roles(state, identity, state.assignments, groups, shared_cache(ctx, NameCache), ctx.now())
     taken_by = await _recheck_remote_id(state, desired, identity)
-    return replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
+    state = replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
+    return await with_other_roles(ctx, state, identity, is_resolved=True)
 
 
 async def _providers(

@@ -31,9 +31,9 @@ from moorage.keystone.backend.report_parts import (
     first_hold,
     for_generation,
     ready_condition,
-    retained_roles,
+    role_warnings,
 )
-from moorage.keystone.backend.roles import record as role_record
+from moorage.keystone.backend.roles.ownership import claims_all_roles, held_ownership, ownership_status, roles_note
 from moorage.keystone.backend.roles.typos import suspected_typo
 from moorage.keystone.backend.rule import RuleResult, Rules, evaluate
 from moorage.keystone.backend.sign_on.objects import FederationObjects
@@ -44,6 +44,7 @@ from moorage.keystone.types.backend import (
     MAPPINGS_READY,
     Applied,
 )
+from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event, Report
 
 from .adoption import adoption_after
@@ -76,12 +77,12 @@ def report(state: FederationState, outcome: Outcome) -> Report:
 
     objects = next(item for item in found if item.type == FEDERATION_OBJECTS_READY)
     status = domain_status(state, domain) | _details(state) | _records(state)
-    status |= accepted_status(state, in_effect=objects.is_true or _has_users(state))
+    status |= ownership_status(state) | accepted_status(state, in_effect=objects.is_true or _has_users(state))
 
     # Held rules, schemas and removals come last, because they delay nothing else.
     objects_result = evaluate(OBJECT_RULES, state) if objects.reason == CHANGE_HELD_BACK else None
     settings = first_hold(domain_result, objects_result, config_result)
-    held = combined((settings, held_rules(state), _held_schema(state), suspected_typo(state)))
+    held = combined((settings, held_rules(state), _held_schema(state), suspected_typo(state), held_ownership(state)))
 
     events = events_of(state, outcome, found, _group_events(state), _warnings(state))
     return Report(found, status, events, checks=checks_of(state, provider_checks(state)), held=held)
@@ -107,7 +108,7 @@ def _applied_record(state: FederationState, objects: FederationObjects) -> Appli
 
 def _group_events(state: FederationState) -> list[Event]:
     events = [Event("Normal", "FederationGroupReleased", _released(name)) for name in released_groups(state)]
-    return events + retained_roles(state) if state.objects else events
+    return events + role_warnings(state) if state.objects else events
 
 
 def _warnings(state: FederationState) -> Iterator[tuple[str, str]]:
@@ -159,6 +160,9 @@ def _of_applied_generation(state: FederationState, mappings: Condition) -> Condi
 
 
 def _without_lookup(state: FederationState, type_: str, domain: Condition, result: RuleResult) -> Condition:
+    if type_ == MAPPINGS_READY and claims_all_roles(state) and isinstance(state.lookup, Unknown):
+        return conditions.false(type_, "RolesNotCompared", state.lookup.message)
+
     stored = state.stored(type_)
     transient = result is None or (isinstance(result, Waiting | Failed) and result.keep)
     if transient and stored is not None:
@@ -193,7 +197,7 @@ def _objects_message(state: FederationState) -> str:
 def _mappings_message(state: FederationState, objects: FederationObjects) -> str:
     desired = state.desired_objects
     counts = f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(state.assignments)} role assignments"
-    return f"{counts} are applied{role_record.preexisting_note(_applied_record(state, objects).groups)}"
+    return f"{counts} are applied{roles_note(state, _applied_record(state, objects).groups)}"
 
 
 def _details(state: FederationState) -> JsonObject:

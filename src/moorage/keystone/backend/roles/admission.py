@@ -21,7 +21,7 @@ def check_record_size(spec: Spec) -> Iterator[FieldError]:
     size = 0
     for group in spec.groups or ():
         size += _COPIES * len(group.model_dump_json(by_alias=True, exclude_none=True))
-        size += _IDS_SIZE * (1 + len(group.role_assignments or ()))
+        size += _IDS_SIZE * (1 + len(group.role_assignments or ()) + len(group.extra_role_assignments or ()))
 
     if size > _MAX_STORED_SIZE:
         why = f"needs about {size} bytes with its record in the status, and at most {_MAX_STORED_SIZE} fit"

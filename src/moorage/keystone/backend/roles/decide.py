@@ -7,7 +7,8 @@ from moorage.core.outcome import Waiting
 from moorage.keystone.backend.rule import OBJECT_POLL, RuleResult
 from moorage.keystone.backend.state import BackendState
 
-from .record import revocations, undeclared
+from .ownership import removals
+from .record import revocations
 from .state import GrantRoles, RevokeRoles
 from .typos import held_removals
 
@@ -17,7 +18,7 @@ def undeclared_roles_are_revoked(state: BackendState) -> RuleResult:
         return None
 
     held = {entry.key for entry in held_removals(state).values()}
-    grants = revocations(state, (entry for entry in undeclared(state) if entry.key not in held))
+    grants = revocations(state, (entry for entry in removals(state) if entry.key not in held))
     return RevokeRoles(grants) if grants else None
 
 

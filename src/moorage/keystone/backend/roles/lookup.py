@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.keystone.backend.assignments import Assignment, Project
 from moorage.keystone.backend.state import BackendState
-from moorage.openstack.identity.access import Grant, Scope
+from moorage.openstack.identity.access import SYSTEM, Grant, Scope
 from moorage.openstack.identity.client import Identity, IdentityError
+from moorage.openstack.identity.errors import IncompleteList
 
 from .state import Roles
 
@@ -59,22 +61,30 @@ class NameCache:
         self, identity: Identity, assignments: Sequence[Assignment], state: BackendState, now: datetime
     ) -> tuple[Mapping[Assignment, Grant], tuple[str, ...]]:
         """Resolve assignments to IDs, leaving the group empty. Also describe the names that do not exist."""
-        roles = await self._roles(identity, {assignment.role for assignment in assignments}, now)
-        projects = await self._projects(
-            identity, {assignment.project for assignment in assignments if assignment.project}, state, now
-        )
+        roles = await self._roles(identity, {item.role for item in assignments if not item.role_domain}, now)
+        projects = await self._projects(identity, {item.project for item in assignments if item.project}, state, now)
+
+        names = {name for item in assignments for name in (item.domain, item.role_domain) if name}
+        domains = {name: await self._domain(identity, name, now) for name in sorted(names)} | {"": state.domain_id}
+        specific = {(item.role_domain, item.role) for item in assignments if item.role_domain}
+        role_ids = {("", name): id for name, id in roles.items()}
+        for domain, name in sorted(specific):
+            role_ids[domain, name] = await identity.access.domain_role(domains[domain], name) if domains[domain] else ""
+
         found: dict[Assignment, Grant] = {}
         missing: dict[str, None] = {}
-        for assignment in assignments:
-            scope = Scope("domain", state.domain_id)
-            if assignment.project:
-                scope = Scope("project", projects.get(assignment.project, ""))
-            if assignment.role not in roles:
-                missing[f"role {assignment.role!r}"] = None
+        for item in assignments:
+            role = role_ids.get((item.role_domain, item.role))
+            scope = SYSTEM if item.system else Scope("domain", domains[item.domain], item.inherited)
+            if item.project:
+                scope = Scope("project", projects.get(item.project, ""), item.inherited)
+
+            if not role:
+                missing[f"role {item.role!r}" + (f" of domain {item.role_domain!r}" if item.role_domain else "")] = None
             if not scope.id:
-                missing[str(assignment.project)] = None
-            if assignment.role in roles and scope.id:
-                found[assignment] = Grant("", roles[assignment.role], scope)
+                missing[str(item.project or f"domain {item.domain or state.domain_name!r}")] = None
+            if role and scope.id:
+                found[item] = Grant("", role, scope)
         return found, tuple(missing)
 
     def domains(self, state: BackendState, now: datetime) -> Mapping[str, str]:
@@ -135,9 +145,10 @@ class NameCache:
         if not unknown:
             return kept
         if len(unknown) > MAX_PROJECT_LOOKUPS:
-            kept = {**kept, **await identity.access.projects(domain)}
-            unknown = sorted(names - kept.keys())
-        for name in unknown[:MAX_PROJECT_LOOKUPS] if len(unknown) > MAX_PROJECT_LOOKUPS else unknown:
+            with suppress(IncompleteList):  # each name is then looked up
+                kept = {**kept, **await identity.access.projects(domain)}
+                unknown = sorted(names - kept.keys())[:MAX_PROJECT_LOOKUPS]
+        for name in unknown:
             if id := await identity.access.project(domain, name):
                 kept = {**kept, name: id}
         return self._store(identity.url, what, dict(kept), now)

@@ -1,23 +1,25 @@
 """Maintain `status.applied.groups`, which decides what a backend may revoke.
 
 An assignment is recorded in `grants` before it is granted, and removed after it is revoked. One that Keystone has
-before it is recorded belongs to someone else. It goes into `preexisting`, which only feeds messages.
+before it is recorded belongs to someone else. It goes into `preexisting`, and stays there while it exists.
 
 Assignments are compared by IDs, so a renamed group keeps its record, and a replaced group loses its roles.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from moorage.core.listing import join_limited
-from moorage.keystone.backend.assignments import Assignment, group_names
-from moorage.keystone.types.backend import AppliedGrant, AppliedGroup, KeystoneIdentityBackend
-from moorage.openstack.identity.access import Grant, Scope
+from moorage.keystone.backend.assignments import Assignment, group_names, place_of
+from moorage.keystone.types.backend import AppliedGrant, AppliedGroup, ExtraGrant, KeystoneIdentityBackend
+from moorage.openstack.identity.access import SYSTEM, Grant, Scope
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.state import BackendState
+
+_NO_EXTRAS: Final = ExtraGrant(role="", role_id="")
 
 
 class Entry(NamedTuple):
@@ -28,17 +30,47 @@ class Entry(NamedTuple):
     item: AppliedGrant
 
     @property
+    def scope(self) -> Scope:
+        """Its ID is empty for the backend's domain."""
+        item = self.item
+        extra = item if isinstance(item, ExtraGrant) else _NO_EXTRAS
+        if extra.system:
+            return SYSTEM
+        if item.project_id:
+            return Scope("project", item.project_id, bool(extra.inherited))
+        return Scope("domain", extra.domain_id or "", bool(extra.inherited))
+
+    @property
     def key(self) -> tuple[str, str, str]:
         """Equal for the entries that are one assignment in Keystone."""
-        return self.group_id or self.group, self.item.role_id, self.item.project_id or ""
+        scope = self.scope
+        return self.group_id or self.group, self.item.role_id, f"{scope.kind}:{scope.id}:{scope.inherited}"
 
     @property
     def names(self) -> tuple[str, str, str]:
-        return self.group.casefold(), self.item.role, self.item.project or ""
+        extra = self.item if isinstance(self.item, ExtraGrant) else _NO_EXTRAS
+        place = place_of(self.item.project, extra.domain, system=extra.system, inherited=extra.inherited)
+        return self.group.casefold(), self.item.role, place
 
     def __str__(self) -> str:
-        where = f"project {self.item.project!r}" if self.item.project_id else "the domain"
-        return f"role {self.item.role!r} of group {self.group!r} on {where}"
+        return f"role {self.item.role!r} of group {self.group!r} on {self.names[2]}"
+
+
+def extra_grant(state: BackendState, grant: Grant, role: str, target: str) -> ExtraGrant:
+    """`role` and `target` are names."""
+    scope = grant.scope
+    is_project = scope.kind == "project"
+    is_other_domain = scope.kind == "domain" and scope.id != state.domain_id
+    return ExtraGrant(
+        role=role,
+        role_id=grant.role,
+        project=target if is_project else None,
+        project_id=scope.id if is_project else None,
+        domain=target if is_other_domain else None,
+        domain_id=scope.id if is_other_domain else None,
+        system=scope == SYSTEM or None,
+        inherited=scope.inherited or None,
+    )
 
 
 def recorded_groups(backend: KeystoneIdentityBackend) -> tuple[AppliedGroup, ...]:
@@ -47,13 +79,12 @@ def recorded_groups(backend: KeystoneIdentityBackend) -> tuple[AppliedGroup, ...
 
 def assigned(state: BackendState) -> list[Entry]:
     """Return the assignments that this backend may have made, and has not revoked."""
-    entries = [entry for group in recorded_groups(state.served) for entry in _entries(state, group, group.grants)]
-    return [entry for entry in entries if _grant(state, entry) not in state.roles.revoked]
+    return _entries(state, lambda group: (*group.grants, *(group.extra_grants or ())))
 
 
 def revocations(state: BackendState, entries: Iterable[Entry]) -> tuple[tuple[Grant, str], ...]:
     """Return the grants of these entries, each once and with a description."""
-    return tuple({_grant(state, entry): str(entry) for entry in entries if entry.group_id}.items())
+    return tuple({grant_of(state, entry): str(entry) for entry in entries if entry.group_id}.items())
 
 
 def undeclared(state: BackendState) -> list[Entry]:
@@ -64,6 +95,14 @@ def undeclared(state: BackendState) -> list[Entry]:
 def retained(state: BackendState) -> list[Entry]:
     """Return the assignments that are no longer declared, and stay because someone else made them."""
     return _without_declared(state, _preexisting(state))
+
+
+def unassigned(state: BackendState, listed: list[Entry]) -> list[Entry]:
+    """Return the undeclared assignments that someone else made, of those listed or recorded."""
+    own = assigned(state)
+    own_keys = {entry.key for entry in own}
+    entries = _without_declared(state, [*own, *_preexisting(state), *listed])
+    return [*{entry.key: entry for entry in entries if entry.key not in own_keys}.values()]
 
 
 def covers_grants(state: BackendState) -> bool:
@@ -80,8 +119,7 @@ def groups_after(state: BackendState, *, creating: bool, was_lost: bool = False)
         was_lost: the backend had a record before, so the declared assignments that exist count as its own.
     """
     own = assigned(state)
-    dropped = {entry.key for entry in retained(state)}
-    foreign = [entry for entry in _preexisting(state) if entry.key not in dropped]
+    foreign = _preexisting(state)
 
     if creating:
         declared = _resolved(state)
@@ -96,28 +134,44 @@ def groups_after(state: BackendState, *, creating: bool, was_lost: bool = False)
     grants = _by_group(own)
     preexisting = _by_group(foreign)
     groups = dict.fromkeys([*_declared_groups(state, creating), *grants, *preexisting])
-    return tuple(
-        AppliedGroup(
-            name=name, id=id or None, grants=grants.get((name, id), ()), preexisting=preexisting.get((name, id))
-        )
-        for name, id in groups
+    return tuple(_group(*group, grants.get(group, ()), preexisting.get(group, ())) for group in groups)
+
+
+def _group(name: str, id: str, own: tuple[AppliedGrant, ...], foreign: tuple[AppliedGrant, ...]) -> AppliedGroup:
+    """Extra assignments have lists of their own, because an earlier release would take them for others."""
+    return AppliedGroup(
+        name=name,
+        id=id or None,
+        grants=tuple(item for item in own if not isinstance(item, ExtraGrant)),
+        preexisting=tuple(item for item in foreign if not isinstance(item, ExtraGrant)) or None,
+        extra_grants=tuple(item for item in own if isinstance(item, ExtraGrant)) or None,
+        extra_preexisting=tuple(item for item in foreign if isinstance(item, ExtraGrant)) or None,
     )
 
 
 def preexisting_note(groups: Iterable[AppliedGroup]) -> str:
     """Return a message suffix that names the assignments which this backend will never revoke, or ""."""
-    entries = [Entry(group.name, "", item) for group in groups for item in group.preexisting or ()]
-    return f"; these existed before and are never revoked: {join_limited(entries, 3)}" if entries else ""
+    entries = [Entry(group.name, "", item) for group in groups for item in _preexisting_items(group)]
+    return (
+        f"; these existed before and only roleOwnership All revokes them: {join_limited(entries, 3)}" if entries else ""
+    )
 
 
-def _entries(state: BackendState, group: AppliedGroup, items: Iterable[AppliedGrant]) -> list[Entry]:
-    id = group.id or state.roles.groups.get(group.name, "")
-    return [Entry(group.name, id, item) for item in items]
+def _entries(state: BackendState, items_of: Callable[[AppliedGroup], Iterable[AppliedGrant]]) -> list[Entry]:
+    entries = (
+        Entry(group.name, group.id or state.roles.groups.get(group.name, ""), item)
+        for group in recorded_groups(state.served)
+        for item in items_of(group)
+    )
+    return [entry for entry in entries if grant_of(state, entry) not in state.roles.revoked]
 
 
 def _preexisting(state: BackendState) -> list[Entry]:
-    groups = recorded_groups(state.served)
-    return [entry for group in groups for entry in _entries(state, group, group.preexisting or ())]
+    return _entries(state, _preexisting_items)
+
+
+def _preexisting_items(group: AppliedGroup) -> tuple[AppliedGrant, ...]:
+    return *(group.preexisting or ()), *(group.extra_preexisting or ())
 
 
 def _resolved(state: BackendState) -> list[Entry]:
@@ -127,6 +181,8 @@ def _resolved(state: BackendState) -> list[Entry]:
         project = assignment.project.name if assignment.project else None
         project_id = grant.scope.id if assignment.project else None
         item = AppliedGrant(role=assignment.role, role_id=grant.role, project=project, project_id=project_id)
+        if assignment.is_extra:
+            item = extra_grant(state, grant, assignment.role, project or assignment.domain)
         entries.append(Entry(assignment.group, ids.get(assignment.group, ""), item))
 
     return entries
@@ -190,10 +246,11 @@ def _by_group(entries: list[Entry]) -> dict[tuple[str, str], tuple[AppliedGrant,
 
 
 def _exists(state: BackendState, entry: Entry) -> bool:
-    return _grant(state, entry) in state.roles.grants
+    return grant_of(state, entry) in state.roles.grants
 
 
-def _grant(state: BackendState, entry: Entry) -> Grant:
-    domain = state.domain_id or state.served.status.domain_id or ""
-    scope = Scope("project", entry.item.project_id) if entry.item.project_id else Scope("domain", domain)
+def grant_of(state: BackendState, entry: Entry) -> Grant:
+    scope = entry.scope
+    if not scope.id:
+        scope = Scope("domain", state.domain_id or state.served.status.domain_id or "", scope.inherited)
     return Grant(entry.group_id, entry.item.role_id, scope)

@@ -12,6 +12,29 @@ from moorage.keystone.backend.plan import Plan
 if TYPE_CHECKING:
     from moorage.openstack.identity.access import Grant
 
+    from .record import Entry
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """All roles of the domain's groups, compared with the spec.
+
+    Args:
+        unassigned: the undeclared assignments that someone else made.
+        protected: why each of some undeclared assignments must stay.
+        gap: why there may be more undeclared assignments.
+        user_roles: describes the direct roles of the domain's users, if there are any.
+    """
+
+    unassigned: tuple[Entry, ...] = ()
+    protected: Mapping[Grant, str] = field(default_factory=dict)
+    gap: str = ""
+    user_roles: str = ""
+
+    @property
+    def is_clean(self) -> bool:
+        return not (self.unassigned or self.protected or self.gap)
+
 
 @dataclass(frozen=True, slots=True)
 class Roles:
@@ -23,6 +46,7 @@ class Roles:
         missing: descriptions of the roles, projects and domains that do not exist.
         grants: the existing grants among `resolved`, and possibly others.
         revoked: recorded grants that are known to be gone.
+        comparison: None unless the backend is to own all roles, and Keystone was asked for them.
     """
 
     groups: Mapping[str, str] = field(default_factory=dict)
@@ -30,6 +54,7 @@ class Roles:
     missing: tuple[str, ...] = ()
     grants: frozenset[Grant] = frozenset()
     revoked: frozenset[Grant] = frozenset()
+    comparison: Comparison | None = None
 
     def with_groups(self, ids: Mapping[str, str]) -> Roles:
         """Add groups and fill in their IDs in the resolved assignments."""

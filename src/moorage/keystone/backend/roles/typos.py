@@ -12,7 +12,8 @@ from moorage.keystone.backend.assignments import Assignment, assignments_of
 from moorage.keystone.backend.causes import SUSPECTED_TYPO
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
 
-from .record import Entry, undeclared, unresolved_assignments
+from .ownership import claims_all_roles
+from .record import Entry, retained, undeclared, unresolved_assignments
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.state import BackendState
@@ -24,7 +25,7 @@ _SHOWN: Final = 3
 
 def held_removals(state: BackendState) -> dict[Assignment, Entry]:
     """Return the recorded assignment that stays, for each declared one that cannot replace it."""
-    removed = [entry for entry in undeclared(state) if entry.group_id]
+    removed = _removed(state)
     if not removed:
         return {}
 
@@ -55,7 +56,7 @@ def suspected_typo(state: BackendState) -> HeldChange | None:
 
 def replacements(state: BackendState) -> dict[Assignment, Entry]:
     """Pair new assignments with the removed ones that they resemble. An earlier edit's entry delays no removal."""
-    removed = [entry for entry in undeclared(state) if entry.group_id]
+    removed = _removed(state)
     accepted = accepted_backend(state.served) if removed else None
     if accepted is None:
         return {}
@@ -74,6 +75,11 @@ def replacements(state: BackendState) -> dict[Assignment, Entry]:
             replaced[assignment] = entry
 
     return replaced
+
+
+def _removed(state: BackendState) -> list[Entry]:
+    entries = undeclared(state) + (retained(state) if claims_all_roles(state) else [])
+    return [entry for entry in entries if entry.group_id]
 
 
 def _closest(names: tuple[str, str, str], candidates: list[Named]) -> Named | None:

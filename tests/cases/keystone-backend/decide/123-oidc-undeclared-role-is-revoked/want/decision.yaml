@@ -5,4 +5,5 @@ RevokeRoles:
       scope:
         kind: domain
         id: 6b1f0f5c3f0a4a559d0e2f9c1f6f7a11
+        inherited: false
     - role 'member' of group 'eng' on the domain
