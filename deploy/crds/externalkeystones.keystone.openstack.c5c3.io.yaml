@@ -39,8 +39,8 @@ spec:
             properties:
               authURL:
                 type: string
-                description: Address of the Identity API, with or without /v3. Immutable; http is accepted only for a loopback
-                  address.
+                description: Address of the Identity API, with or without /v3. Immutable, except with a state file; http is
+                  accepted only for a loopback address.
                 maxLength: 512
                 pattern: ^https?://
                 x-kubernetes-validations:

@@ -25,15 +25,15 @@ class Cloud(Reader):
         token = self.api.access._data["token"]
         super().__init__(self.api.url, token, self.api.get)
 
-    def has_address(self, url: str) -> bool:
-        """Whether this URL, which ends in /v3, is the one in use or an identity endpoint of the catalog."""
+    def lists(self, url: str) -> bool:
+        """Whether this URL, which ends in /v3, is an identity endpoint of the catalog."""
         listed: list[str] = []
         if self.api.access.has_service_catalog():
             for interface in ("public", "internal", "admin"):
                 urls = self.api.access.service_catalog.get_urls(service_type="identity", interface=interface)
                 listed += filter(None, urls)
 
-        return url in (f"{item.rstrip('/').removesuffix('/v3')}/v3" for item in (self.api.url, *listed))
+        return url in (f"{item.rstrip('/').removesuffix('/v3')}/v3" for item in listed)
 
 
 class Writing(Transport):

@@ -84,6 +84,10 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
             objects[BACKEND.kind, key] = terminating(objects[BACKEND.kind, key])
 
     deleted = {key for (_, key), obj in objects.items() if is_terminating(obj)}
+    if request.delete and others and not deleted and all(kind != BACKEND.kind for kind, _ in admitted):
+        fix = f"Add the manifests of those to delete. The state has {', '.join(map(str, sorted(others)))}"
+        raise InputError("manifests", "have no backend, so nothing would be deleted", fix)
+
     resources = assemble(objects, named | deleted, url, has_status=True)
     resources = replace(
         resources,

@@ -23,6 +23,15 @@ FORMAT: Final = 1
 _RESTORE: Final = "It was left as it is. Restore the latest copy, or move it away to start a new state"
 
 
+class Past(BaseModel):
+    """An earlier revision, and what the next run removed: whole backends, and parts of `status.applied` by UID."""
+
+    revision: str
+    backends: list[dict[str, Any]] = []
+    groups: dict[str, list[dict[str, Any]]] = {}
+    providers: dict[str, list[dict[str, Any]]] = {}
+
+
 class State(BaseModel):
     """The content of a state file.
 
@@ -31,6 +40,7 @@ class State(BaseModel):
         recorded: the revision that the record had when this was saved, or "" if there was no record.
         requests: annotations that commands have set, by backend.
         released: the backends whose files have outlived them.
+        history: oldest first. The file has it inside `keystone`, because release 0.5 refuses other top-level keys.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -42,6 +52,7 @@ class State(BaseModel):
     backends: list[dict[str, Any]] = []
     requests: dict[str, dict[str, str]] = {}
     released: list[str] = []
+    history: list[Past] = []
 
 
 def read_state(path: Path) -> State | None:
@@ -69,6 +80,9 @@ def _parse(path: Path, document: object) -> State:
     if document.pop("checksum", None) != json_digest(document):
         raise InputError(str(path), "was edited, merged or damaged: its checksum does not match", _RESTORE)
 
+    if isinstance(document.get("keystone"), dict):
+        document["history"] = document["keystone"].pop("history", [])
+
     state = State.model_validate(document)
     for backend in state.backends:
         BACKEND.parse(backend)
@@ -78,7 +92,10 @@ def _parse(path: Path, document: object) -> State:
 
 
 def write_state(path: Path, state: State) -> None:
-    content = state.model_dump()
+    content = state.model_dump(exclude={"history"})
+    if state.history:
+        content["keystone"]["history"] = [past.model_dump(exclude_defaults=True) for past in state.history]
+
     document = {"moorageState": FORMAT, "checksum": json_digest(content), **content}
 
     try:

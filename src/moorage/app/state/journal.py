@@ -19,8 +19,9 @@ from moorage.openstack.identity.errors import IdentityError
 
 from .declare import Declaration
 from .file import State, write_state
+from .history import history_after
 from .published import published_in, released_in, save_published
-from .record import Record, domains_of, new_revision, own_record, read_records, reclaimed_records, store_record
+from .record import Record, check_unchanged, domains_of, new_revision, read_records, reclaimed_records, store_record
 
 
 @dataclass
@@ -55,16 +56,14 @@ class Journal:
         if not current.backends and not self.state.backends and not self.record.service:
             return
 
-        is_unfinished = self.state.revision != self.state.recorded or self.record.domains != domains_of(
-            current.backends
-        )
+        is_recorded = self.state.revision == self.state.recorded == self.record.revision
+        is_unfinished = not is_recorded or self.record.domains != domains_of(current.backends)
         if not (changes_cloud or is_unfinished or _settings(current) != _settings(self.state)):
             self._write(current)  # at most a probe's result or a backoff has changed
             return
 
-        # Another machine may have applied its copy of the state, which the lock does not cover.
         records = read_records(self.api)
-        own_record(self.path, self.state, records)
+        check_unchanged(self.path, self.record, records)
         reclaimed = reclaimed_records(self.path, self.state, current.backends, records)
 
         revision = self.state.revision if self._has_revision else new_revision()
@@ -95,6 +94,8 @@ class Journal:
 
     def _write(self, state: State) -> None:
         """The Secrets come first, because the state may stop listing a backend whose released files they keep."""
+        state = state.model_copy(update={"history": history_after(self.state, state)})
+
         if not self.state.revision:  # but they name their state, which must therefore exist
             write_state(self.path, state)
             self.state = state
@@ -118,4 +119,4 @@ def _lasting_part(backend: JsonObject) -> JsonObject:
 def _settings(state: State) -> list[object]:
     """Return the parts that a copy of the state must have, to revoke roles and hold changes back correctly."""
     recorded = ("accepted", "applied", "adoption")
-    return [state.keystone, *((obj["spec"], *map(obj["status"].get, recorded)) for obj in state.backends)]
+    return [state.keystone, *((key_of(obj), obj["spec"], *map(obj["status"].get, recorded)) for obj in state.backends)]

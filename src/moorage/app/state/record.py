@@ -15,13 +15,15 @@ from typing import Final
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from moorage.core.errors import ExternalError, RefusedError
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.core.printable import printable
 from moorage.keystone.audit.api import Api
 from moorage.keystone.backend.adoption.policy import reclaims
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import RECLAIM
+from moorage.openstack.identity.errors import Forbidden
 from moorage.openstack.identity.requests import member, quoted
+from moorage.runtime.manifests.files import Manifest
 
 from .file import State
 
@@ -51,12 +53,21 @@ def new_revision() -> str:
     return uuid.uuid4().hex
 
 
+def domain_of(backend: JsonObject) -> str:
+    return text_at(backend, "spec", "domain", "name").lower()
+
+
 def domains_of(backends: Iterable[JsonObject]) -> dict[str, str]:
-    return {obj["spec"]["domain"]["name"].lower(): obj["metadata"]["uid"] for obj in backends}
+    return {domain_of(obj): obj["metadata"]["uid"] for obj in backends}
 
 
 def read_records(api: Api) -> list[Record]:
-    listing = api.read_list("/services", "services", {"type": SERVICE_TYPE})
+    try:
+        listing = api.read_list("/services", "services", {"type": SERVICE_TYPE})
+    except Forbidden as error:
+        fix = "Use an administrator with project or system scope, not domain scope. A system reader can plan"
+        raise ExternalError("the state's record in Keystone", str(error), fix) from None
+
     if not listing.is_complete:
         raise ExternalError("GET /services", listing.truncation)
     return [_record(service) for service in listing.items]
@@ -87,18 +98,42 @@ def store_record(api: Api, record: Record) -> Record:
     return record.model_copy(update={"service": created["id"]})
 
 
-def own_record(path: Path, state: State, records: Sequence[Record]) -> Record:
-    """Return the state's record, or a new one. Raises RefusedError unless the state is this cloud's latest."""
+def own_record(path: Path, state: State, records: Sequence[Record], manifests: Sequence[Manifest]) -> Record:
+    """Return the state's record, or a new one. Raises RefusedError unless the state knows the cloud's revision."""
     record = next((item for item in records if item.state == state.id), None)
 
-    if record is None and state.recorded and state.backends:
-        why = "this cloud has no record of it: it is another cloud's, or its backends were deleted or taken over"
-        raise RefusedError(str(path), why, "Check --os-cloud. To start a new state, move the file away")
-    if record is not None and record.revision not in (state.revision, state.recorded):
-        fix = "Use the latest copy. If that is lost, move this file away and run the command again"
-        raise RefusedError(str(path), "is stale: another run has changed the cloud since it was saved", fix)
+    # The annotation names the revision, so it works once, and for no other copy of the state.
+    is_reclaimed = any(text_at(item.object, "metadata", "annotations", RECLAIM) == state.revision for item in manifests)
+    if record is None and state.recorded and state.backends and not is_reclaimed:
+        why = (
+            "this cloud has no record of it: it is another cloud's, its backends were deleted or taken over,"
+            f" or the service of type {SERVICE_TYPE} was deleted or lost in a restore"
+        )
+        fix = (
+            f"Check --os-cloud. If only that service is lost, annotate a backend with {RECLAIM}={state.revision}"
+            " and run the command again. To start a new state, move the file away"
+        )
+        raise RefusedError(str(path), why, fix)
+
+    known = (state.revision, state.recorded, *(past.revision for past in state.history))
+    if record is not None and record.revision not in known:
+        why = "is stale: another run has changed the cloud, or its database is from before this file's history"
+        fix = (
+            "Use the latest copy or, after a restore, the copy from the time of the backup."
+            " If that is lost, move this file away and run the command again"
+        )
+        raise RefusedError(str(path), why, fix)
 
     return record or Record(state=state.id)
+
+
+def check_unchanged(path: Path, record: Record, records: Sequence[Record]) -> None:
+    """Another machine may have applied its copy of the state, which the lock does not cover."""
+    revision = next((item.revision for item in records if item.state == record.state), "")
+    if revision != record.revision:
+        raise RefusedError(
+            str(path), "is stale: its record in the cloud changed during this run", "Use the latest copy"
+        )
 
 
 def reclaimed_records(

@@ -28,6 +28,7 @@ from moorage.runtime.spec import Event
 from .cloud import Cloud, Writing
 from .declare import Request, declare
 from .file import State, read_state
+from .follow import follow
 from .journal import Journal
 from .other_roles import undeclared_roles
 from .published import read_published, rebuild, released_in, write_files
@@ -70,20 +71,27 @@ class Session:
         stored = read_state(path)
         if stored is None and request.delete:
             raise InputError(str(path), "does not exist", "Name the file that `moorage apply` wrote")
-        self._state = stored or State()
+        self._stored = stored or State()
 
         records = read_records(cloud.api)
-        self._record = own_record(path, self._state, records)
+        self._record = own_record(path, self._stored, records, request.manifests)
+        followed = follow(self._stored, self._record, request)
+        self._state = followed.state
+
         self._declaration = declare(request, self._state, cloud.api.url, self._record.key)
         self._resources = self._declaration.resources
+        self._resources.warnings += followed.notes
 
         url = EXTERNAL.parse(self._resources.keystone).api_url
-        if not cloud.has_address(url):
+        if url != cloud.api.url and not cloud.lists(url):
             why = f"{url} is neither {cloud.api.url} nor in that cloud's catalog"
-            raise InputError("spec.authURL", why, "Name the cloud of these manifests with --os-cloud")
+            fix = "Name the cloud of these manifests with --os-cloud. If Keystone has moved, declare its new address"
+            raise InputError("spec.authURL", why, fix)
+        if url != cloud.api.url and not cloud.lists(cloud.api.url):
+            self._resources.warnings.append(f"{cloud.api.url} is not in its own catalog, so it may be a clone of {url}")
 
         reclaimed_records(path, self._state, self._resources.backends, records)
-        self._published = read_published(out, self._state)
+        self._published = followed.renamed_in(read_published(out, self._stored))
 
     async def plan(self, complete: Callable[[Resources], Resources] = lambda resources: resources) -> Report:
         """`complete` may add stand-ins for missing Secrets. They never reach `apply`."""
@@ -119,7 +127,7 @@ class Session:
         resources = self._resources
         store = Store(CONTROLLERS, (resources.keystone, *resources.backends, *resources.secrets))
         out = self._out if self._published.is_latest else None
-        journal = Journal(self._path, out, self._cloud.api, self._state, self._record, self._declaration, store)
+        journal = Journal(self._path, out, self._cloud.api, self._stored, self._record, self._declaration, store)
         result = Result()
 
         def before_write() -> None:
@@ -161,7 +169,7 @@ class Session:
         return [obj for obj in self._resources.backends if key_of(obj) not in known]
 
     def _changes_declaration(self) -> bool:
-        before = {key_of(obj): obj["metadata"]["generation"] for obj in self._state.backends}
+        before = {key_of(obj): obj["metadata"]["generation"] for obj in self._stored.backends}
         return before != {key_of(obj): obj["metadata"]["generation"] for obj in self._resources.backends}
 
     def _judge(self, backends: dict[Key, JsonObject], events: Sequence[tuple[Key, Event]], result: Result) -> None:

@@ -27,6 +27,7 @@ from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.service.backends import AttachedBackend, ExcludedBackend
 from moorage.keystone.service.domains import project_all
 from moorage.keystone.service.holds import keep_served, with_provider_holds
+from moorage.keystone.types.backend import CHANGE_HELD_BACK, DOMAIN_READY
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, KIND, ExternalKeystone
 from moorage.kube.resources import SECRETS
@@ -42,6 +43,8 @@ from .state import ExternalState
 
 BY_KEYSTONE: Final = "external-backend-by-keystone"
 BY_SECRET: Final = "external-backend-by-secret"  # noqa: S105  an index name
+_FOREIGN_DOMAIN: Final = ("DomainAlreadyExists", "DomainHasUsers", "DefaultDomainRefused", CHANGE_HELD_BACK)
+"""The reasons of DomainReady with which a file would replace someone else's users."""
 
 
 def _secrets_of(backend: JsonObject) -> Iterable[str]:
@@ -127,10 +130,20 @@ def _files_to_keep(
     published: Mapping[str, bytes], backends: Iterable[AttachedBackend], stored: Iterable[JsonObject]
 ) -> dict[str, bytes]:
     """Keep the last file of a backend that cannot be rendered, such as while its bind Secret is being replaced."""
-    withdrawn = {item.name for item in backends if item.terminating or not item.domain_ready}
+    withdrawn = {item.name for item in backends if _is_withdrawn(item)}
     kept = (obj for obj in stored if obj["metadata"]["name"] not in withdrawn)
     keys = {conf_key(text_at(obj, "spec", "domain", "name")) for obj in kept}
     return {name: content for name, content in published.items() if name in keys}
+
+
+def _is_withdrawn(item: AttachedBackend) -> bool:
+    """A domain that was not found may only be hidden from the credential, and a file without a domain does no harm."""
+    status = item.backend.status
+    if item.terminating:
+        return True
+    if status.accepted is None:
+        return not item.domain_ready  # a file for its domain is another backend's
+    return any(found.type == DOMAIN_READY and found.reason in _FOREIGN_DOMAIN for found in status.conditions)
 
 
 def _federation_secrets(

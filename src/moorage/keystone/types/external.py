@@ -68,7 +68,8 @@ class Spec(Model):
     auth_url: str = field(
         alias="authURL",
         doc=(
-            "Address of the Identity API, with or without /v3. Immutable; http is accepted only for a loopback address."
+            "Address of the Identity API, with or without /v3. Immutable, except with a state file;"
+            " http is accepted only for a loopback address."
         ),
         pattern=r"^https?://",
         max_length=512,

@@ -9,6 +9,7 @@ from collections.abc import Awaitable
 from dataclasses import replace
 from typing import Any, Final
 
+from moorage.core.pause import PAUSE
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.plan import Failure
 from moorage.keystone.backend.roles.apply import for_each, with_error
@@ -40,7 +41,9 @@ from moorage.runtime.spec import Event
 from .observe_objects import remote_id_owner
 from .state import FederationState
 
-PAUSE_HINT: Final = "to keep it disabled, run `moorage pause` on this backend first"
+PAUSE_HINT: Final = (
+    f"to keep it disabled, first annotate this backend with {PAUSE}=true (on a cluster: `moorage pause`)"
+)
 
 
 async def perform(state: FederationState, identity: Identity, plan: ObjectPlan) -> FederationState:
