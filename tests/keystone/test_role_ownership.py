@@ -162,6 +162,7 @@ async def test_removal_of_an_imported_role_waits_for_no_other_hold(env):
     assert (held_change_of(await env.get()).cause, granted(env)) == ("UnsafeEdit", {STAFF})
 
 
+@both_sources
 async def test_own_access_stays_until_it_has_another_source(env):
     await own(env)
     scope = {"project": {"id": ADMIN_PROJECT}}
@@ -183,6 +184,16 @@ async def test_last_system_administrator_stays(env):
 
     await own(env, MEMBER | {"extraRoleAssignments": [{"role": "admin", "system": True}]})
     assert (await problem(env), last in env.cloud.federated.grants) == (None, False)
+
+
+async def test_administrator_stays_while_a_successor_cannot_be_looked_up(env):
+    await own(env)
+    last = by_hand(env, "ops", "admin", "system", "all")
+    give_user(env, "b" * 64, "admin", {"system": {"all": True}})
+    env.cloud.fail("GET /v3/users/bbbb", 500, times=-1)
+
+    assert (await problem(env), last in env.cloud.federated.grants) == ("RolesNotCompared", True)
+    assert sum("/users/bbbb" in path for _, path, _ in env.cloud.requests) == 1
 
 
 @both_sources

@@ -5,21 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Final
 
-from moorage.core.health import Check, Result
+from moorage.core.health import Result
 from moorage.keystone.backend.assignments import group_names
-from moorage.keystone.backend.roles.binds import may_be_failed_bind
+from moorage.keystone.backend.roles.binds import count_failure, lookup_attempts
 from moorage.keystone.mapping.references import Reference
-from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, IdentityError
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.lockouts import Attempts, Credential
+from moorage.runtime.lockouts import Attempts
 
 from .state import FederationState
-
-_GROUP_LOOKUP: Final = "GroupLookup"
 
 
 async def look_up(
@@ -28,11 +24,7 @@ async def look_up(
     """An object passes if it exists, or if this backend creates it."""
     domains_first = sorted(references, key=lambda item: item.kind != "domain")
     roles = [item.name for item in domains_first if item.kind == "role"]
-
-    subject = (KIND.resource, state.served.key)
-    revision = str(state.served.metadata.generation)
-    credential = Credential(subject, revision, revision)
-    attempts = ctx.probes.lockouts.attempts(subject, ctx.cache.get(*subject), _GROUP_LOOKUP, credential)
+    attempts = lookup_attempts(ctx, state, "GroupLookup")
 
     finder = _Finder(state, identity, roles, attempts, ctx.now())
     results = {item: await finder.test(item) for item in domains_first}
@@ -64,8 +56,8 @@ class _Finder:
         except Forbidden:
             return Result.UNTESTABLE
         except IdentityError as error:
-            if may_bind and may_be_failed_bind(error):
-                self.attempts.refused(Check(_GROUP_LOOKUP, Result.FAILED, "IdentityAPIError", str(error)), self.now)
+            if may_bind:
+                count_failure(self.attempts, error, self.now)
             return inconclusive
 
     async def _exists(self, reference: Reference) -> bool:

@@ -12,20 +12,18 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
-from moorage.core.health import Check, Result
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.caches import shared_cache
 from moorage.keystone.backend.state import BackendState, State
-from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.access import SYSTEM, Grant, grant_in
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import IdentityError
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.lockouts import Attempts, Credential
+from moorage.runtime.lockouts import Attempts
 
-from .binds import may_be_failed_bind
+from .binds import count_failure, lookup_attempts
 from .lookup import NAME_TTL
 from .ownership import claims_all_roles
 from .protection import is_admin, protected_of
@@ -34,7 +32,7 @@ from .state import Comparison
 
 MAX_USER_LOOKUPS: Final = 100
 """Per reconcile, because each is a request, and users' roles are only reported."""
-_USE: Final = "RoleComparison"
+
 _SHOWN: Final = 3
 
 
@@ -49,11 +47,9 @@ async def with_other_roles(ctx: ReconcileContext, state: State, identity: Identi
     if not claims_all_roles(state):
         return state
 
-    subject = (KIND.resource, state.served.key)
-    revision = str(state.served.metadata.generation)
-    credential = Credential((subject, _USE), revision, revision)
-    attempts = ctx.probes.lockouts.attempts(subject, ctx.cache.get(*subject), _USE, credential)
-    reader = _Reader(state, identity, shared_cache(ctx, _Objects), attempts, ctx.now())
+    attempts = lookup_attempts(ctx, state, "RoleComparison")
+    guard_attempts = lookup_attempts(ctx, state, "RoleProtection")
+    reader = _Reader(state, identity, shared_cache(ctx, _Objects), attempts, guard_attempts, ctx.now())
 
     try:
         comparison = await reader.compare(is_resolved=is_resolved)
@@ -91,6 +87,7 @@ class _Reader:
     identity: Identity
     known: _Objects
     attempts: Attempts
+    guard_attempts: Attempts
     now: datetime
     elsewhere: set[str] = field(default_factory=set)
 
@@ -106,11 +103,24 @@ class _Reader:
         others = unassigned(state, listed)
 
         removed = {grant_of(state, entry): entry for entry in (*undeclared(state), *others)}
-        protected = await protected_of(self.identity, removed, assignments)
+        protected = await self._protected(removed, assignments)
         user_roles = await self._user_roles(assignments) if is_resolved else ""
         if not self.attempts.backoff(self.now):
             self.attempts.accepted()
         return Comparison(tuple(others), protected, gap, user_roles)
+
+    async def _protected(self, removed: dict[Grant, Entry], assignments: Sequence[JsonObject]) -> dict[Grant, str]:
+        if removed and (refusal := self.guard_attempts.backoff(self.now)):
+            raise IdentityError("the search for other administrators", refusal.cause.message)
+
+        try:
+            protected = await protected_of(self.identity, removed, assignments)
+        except IdentityError as error:
+            count_failure(self.guard_attempts, error, self.now)
+            raise
+
+        self.guard_attempts.accepted()
+        return protected
 
     async def _undeclared(self, assignments: Sequence[JsonObject]) -> tuple[list[Entry], str]:
         """Return the domain's assignments that no declared one resolves to, and why there may be more."""
@@ -180,8 +190,8 @@ class _Reader:
         try:
             return await self._find(kind, id)
         except IdentityError as error:
-            if is_mapped_id(id) and may_be_failed_bind(error):
-                self.attempts.refused(Check(_USE, Result.FAILED, "IdentityAPIError", error.why), self.now)
+            if is_mapped_id(id):
+                count_failure(self.attempts, error, self.now)
             raise
 
     async def _find(self, kind: str, id: str) -> JsonObject:

@@ -8,6 +8,7 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.openstack.identity.access import SYSTEM, Grant, Scope, grant_in, scope_in
 from moorage.openstack.identity.client import Identity, NotFound
+from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.requests import quoted
 
 from .record import Entry
@@ -56,7 +57,7 @@ async def _own_access(identity: Identity, removed: Iterable[Grant], kept: Sequen
     groups = await identity.pages(f"/users/{quoted(user['id'])}/groups", "groups", {})
     actors = {user["id"], *(item["id"] for item in (*groups, *user.get("OS-FEDERATION", {}).get("groups", ())))}
 
-    remaining = (item for item in kept if (item.get("user") or item["group"])["id"] in actors)
+    remaining = (item for item in kept if _actor_of(item) in actors)
     roles = {item["role"]["id"] for item in remaining if scope_in(item["scope"]) == scope}
     if roles and (await identity.access.roles(["admin"])).get("admin") in roles:
         return []
@@ -64,19 +65,23 @@ async def _own_access(identity: Identity, removed: Iterable[Grant], kept: Sequen
 
 
 async def _has_successor(identity: Identity, grant: Grant, kept: Sequence[JsonObject]) -> bool:
-    """Only a system role replaces a system role. Users come first, because a group costs more to check."""
+    """Only a system role replaces a system role. Local users come first, because they need no directory."""
     role = await identity.access.find("role", grant.role)
     if not role or role.get("domain_id"):
         return True  # a domain's own role never reaches a token
 
     others = [item for item in kept if item["role"]["id"] == grant.role]
-    for item in sorted(others, key=lambda item: "group" in item):
+    for item in sorted(others, key=lambda item: (is_mapped_id(_actor_of(item)), "group" in item)):
         scope = scope_in(item["scope"])
         if scope != SYSTEM and (grant.scope == SYSTEM or not await _is_for_people(identity, scope)):
             continue
         if await _has_enabled_user(identity, item):
             return True
     return False
+
+
+def _actor_of(assignment: JsonObject) -> str:
+    return str((assignment.get("user") or assignment["group"])["id"])
 
 
 async def _is_for_people(identity: Identity, scope: Scope) -> bool:
