@@ -1,14 +1,15 @@
 """Roles of directory groups, on a deployed Keystone and on both kinds of ExternalKeystone."""
 
-from contextlib import asynccontextmanager, suppress
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from itertools import count
 
 import pytest
 from tests.crashpoints import Fence, Killed
-from tests.keystone.clouds import GROUP_TREE, open_cloud
+from tests.keystone.clouds import GROUP_TREE
 from tests.keystone.external import in_use
 from tests.keystone.external.harness import BACKENDS, PROBE_AT
+from tests.keystone.roles import STAFF, declare, granted, group, opened, warnings
 
 from moorage.app.wait.obstacles import HOLD_SECONDS, hold_grace
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
@@ -18,25 +19,11 @@ from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
 
 KINDS = ("Keystone", "API", "Files")
-STAFF = ("staff", "member", "")
 OPS = ("ops", "reader", "")
 every_kind = pytest.mark.parametrize("env", KINDS, indirect=True)
 
 
-def group(name, *roles):
-    return {"name": name, "roleAssignments": [{"role": role, "domain": True} for role in roles]}
-
-
 BOTH = [group("staff", "member"), group("ops", "reader")]
-
-
-@asynccontextmanager
-async def opened(folder, kind="API"):
-    options = {} if kind == "Keystone" else {"domainConfig": kind}
-    async with open_cloud(folder, is_external=kind != "Keystone", **options) as env:
-        env.cloud.directory_groups = {"1": "staff", "2": "ops"}
-        env.probe = lambda _target: ProbeResult("True", "DirectoryAnswers", "bind works", user="u0")
-        yield env
 
 
 @pytest.fixture
@@ -52,21 +39,8 @@ async def env(request, tmp_path):
         yield env
 
 
-async def declare(env, *groups, **spec):
-    await env.edit(groups=list(groups) or None, **spec)
-    await env.settle()
-
-
-def granted(env):
-    return env.cloud.federated.granted()
-
-
 def group_requests(env):
     return [(method, path) for method, path, _ in env.cloud.requests if "/groups" in path and "/users/" not in path]
-
-
-def warnings(env):
-    return {event.reason: event.message for event in env.events if event.type == "Warning"}
 
 
 def grant_by_hand(env, local_id, role):

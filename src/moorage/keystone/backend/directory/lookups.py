@@ -98,7 +98,10 @@ def keystone_credential(ctx: ReconcileContext, state: DirectoryState, use: str) 
     backend = state.served
     probed = state.served_directory or state.directory
     delivered = state.external.inputs if state.external else astuple(state.mount)
-    revision = json_digest([revision_of(ctx, backend), probed and probed.reason, delivered])[:16]
+
+    # Once Keystone finds a user again, its other requests need not wait out their backoff.
+    lookup_fails = use != LOOKUP_CHECK and state.lookup_check is not None and state.lookup_check.fails
+    revision = json_digest([revision_of(ctx, backend), probed and probed.reason, delivered, lookup_fails])[:16]
 
     account = probed.account if probed and probed.account else backend.key
     return Credential(account, (use, revision), revision)
