@@ -50,7 +50,7 @@ RewriteRule /acme/protocols/openid/websso$ {ENDPOINTS["authorizationEndpoint"]}?
 
 GROUP = "engineers"
 """With kolla-ansible's defaults, a directory group that has u0 as its member, and no role."""
-_GROUP_LDIF = f"""\
+GROUP_LDIF = f"""\
 dn: ou=groups,{CORP}
 objectClass: organizationalUnit
 ou: groups
@@ -210,7 +210,7 @@ def cloud_in_use(folder: Path, *, release: int = 30, kolla: bool = False) -> Ite
     options = {"prefix": ""} if kolla else {"domain_configurations_from_database": True}
     remote_ids = {"openid": ISSUER} if kolla else {"openid": ISSUER, "mapped": ENTITY_ID}
     with (
-        corp(folder / "directory", more_ldif=_GROUP_LDIF if kolla else "") as directory,
+        corp(folder / "directory", more_ldif=GROUP_LDIF if kolla else "") as directory,
         existing_cloud(folder / "cloud", release=release, start=False, **options) as cloud,
     ):
         if kolla:

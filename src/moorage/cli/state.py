@@ -16,6 +16,7 @@ from moorage.cli.options import allowed_networks_option
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
+    from moorage.app.plan.report import Report
     from moorage.app.state.declare import Request
     from moorage.app.state.session import Result
 
@@ -103,11 +104,14 @@ def change_cloud(options: StateOptions, request: Request, *, dry_run: bool, curr
         if dry_run:
             raise click.exceptions.Exit(1 if plan.obstacles or plan.has_failed_reads else 0)
 
-        session.approve(plan, ask)
-        result = runner.run(session.apply(ask))
+        result = session.apply(plan, runner, _show_new_plan, ask)
 
     _print(result, options.out)
     raise click.exceptions.Exit(1 if result.problems else 0)
+
+
+def _show_new_plan(plan: Report) -> None:
+    click.echo(f"\nStopped before a change that the plan above did not show. The new plan:\n\n{plan.to_text()}")
 
 
 def _print(result: Result, out: Path | None) -> None:

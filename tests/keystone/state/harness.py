@@ -69,7 +69,7 @@ class Site:
             invoke = CliRunner(env=variables, catch_exceptions=False).invoke
             done = await asyncio.to_thread(invoke, COMMANDS[command], arguments)
 
-        assert done.exit_code == status, done.output
+        assert status in (None, done.exit_code), done.output
         return done.output
 
     def _probe(self, target):

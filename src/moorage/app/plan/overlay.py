@@ -6,27 +6,31 @@ Its only way to the cloud is a Reader, so a plan cannot change anything.
 from __future__ import annotations
 
 import re
-import uuid
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import dataclass, field
 from hashlib import sha256
-from typing import Final, NamedTuple
+from typing import Final
 
+from moorage.apiserver.patch import merge_patch
 from moorage.core.meta import JsonObject
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
 from moorage.keystone.backend.directory.config.trial import TRIAL_PREFIX
+from moorage.openstack.identity.access import Grant, grant_in
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import Conflict, IdentityError, NotFound
 
-from .assignments import assignment_at, identity_of
+from .assignments import assignment_at
 from .transport import Query, Reader, Transport, named_objects
 
+_OPTION: Final = re.compile(r"(?P<config>/domains/[^/]+/config)/(?P<section>[^/]+)/(?P<name>[^/]+)")
 _DIRECTORY_USER_ID: Final = "0" * 64
 
 
-class Write(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class Write:
     """A request that was not sent. `before` and `after` are the object without its secrets, or None if it is absent."""
 
     method: str
@@ -34,6 +38,7 @@ class Write(NamedTuple):
     kind: str
     before: JsonObject | None
     after: JsonObject | None
+    body: JsonObject = field(default_factory=dict, repr=False)
 
 
 class Overlay(Transport):
@@ -53,7 +58,7 @@ class Overlay(Transport):
 
         self._reader = reader
         self._written: dict[str, dict[str, JsonObject | None]] = defaultdict(dict)
-        self._assignments: dict[object, JsonObject | None] = {}
+        self._assignments: dict[Grant | None, JsonObject | None] = {}
 
     def send_anonymously(self, _base: str, _call: Call, _timeout: float) -> Response:
         return Response(404, {}, b"")
@@ -152,7 +157,7 @@ class Overlay(Transport):
             return page
 
         group = (query["domain_id"], query["name"])
-        id = sha256(repr(group).encode()).hexdigest()
+        id = directory_group_id(query)
         if not self.names.get(query["domain_id"], "").startswith(TRIAL_PREFIX):
             self.assumed_groups.add(group)
         self.new_ids.add(id)
@@ -162,7 +167,7 @@ class Overlay(Transport):
     def _role_assignments(self, query: Query) -> JsonObject:
         """This may add assignments outside the query, which the controller ignores."""
         page = self._real("/role_assignments", query)
-        items = [item for item in page.get("role_assignments", ()) if identity_of(item) not in self._assignments]
+        items = [item for item in page.get("role_assignments", ()) if grant_in(item) not in self._assignments]
 
         for item in filter(None, self._assignments.values()):
             if query.get("group.id") in (None, item["group"]["id"]):
@@ -179,6 +184,8 @@ class Overlay(Transport):
 
         fields: JsonObject = next(iter(body.values()), {})
         target = f"{path}/{self._new_id(path, fields)}" if method == "POST" else path
+        if option := _OPTION.fullmatch(path):
+            target = option["config"]
         collection, _, id = target.rpartition("/")
         kind = _kind_of(target)
 
@@ -186,17 +193,20 @@ class Overlay(Transport):
         if before is None and method in ("PATCH", "DELETE"):
             raise NotFound(f"{method} {path}", "it does not exist", 404)
 
-        if method == "DELETE":
+        if option:
+            after = merge_patch(before, {option["section"]: {option["name"]: None}})
+        elif method == "DELETE":
             after = None
         elif kind == "config":
             after = {group: _without(options, "password") for group, options in fields.items()}
+            after = merge_patch(before, after) if method == "PATCH" else after
         else:
             after = (before or {"id": id}) | _without(fields, "explicit_domain_id")
             self._check_remote_ids(collection, id, fields)
 
         self._written[collection][id] = after
         self._note_names({kind: after})
-        self.on_write(Write(method, path, kind, before, after))
+        self.on_write(Write(method, path, kind, before, after, body))
         return {kind: after}
 
     def _new_id(self, collection: str, fields: JsonObject) -> str:
@@ -206,7 +216,7 @@ class Overlay(Transport):
         if self._list(collection, query)[collection.lstrip("/")] or (id and self.find(f"{collection}/{id}")):
             raise Conflict(f"POST {collection}", "it already exists", 409)
 
-        id = str(id or uuid.uuid4().hex)
+        id = created_id(collection, fields)
         self.new_ids.add(id)
         return id
 
@@ -219,8 +229,19 @@ class Overlay(Transport):
     def _assign(self, method: str, path: str, item: JsonObject) -> None:
         granted = method == "PUT"
 
-        self._assignments[identity_of(item)] = item if granted else None
+        self._assignments[grant_in(item)] = item if granted else None
         self.on_write(Write(method, path, "role_assignment", None if granted else {}, {} if granted else None))
+
+
+def created_id(collection: str, fields: JsonObject) -> str:
+    """The ID that a plan assumes for a new domain or group."""
+    name = (collection, fields.get("domain_id"), fields["name"])
+    return str(fields.get("explicit_domain_id") or sha256(repr(name).encode()).hexdigest()[:32])
+
+
+def directory_group_id(query: Query) -> str:
+    """The ID that a plan assumes for a group that Keystone cannot look up yet."""
+    return sha256(repr((query["domain_id"], query["name"])).encode()).hexdigest()
 
 
 def _is_collection(path: str) -> bool:

@@ -206,7 +206,7 @@ def _change_lines(change: Change, compared: set[str]) -> Iterator[str]:
         elif name != "domain_id":  # a new domain's ID is not known yet
             yield f"      {name}: {_shown(new)}"
 
-    if change.write.kind == "config":
+    if (change.write.method, change.write.kind) == ("PUT", "config"):
         yield "      ldap.password: (that of the bind Secret)"
 
 

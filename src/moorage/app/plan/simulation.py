@@ -21,6 +21,7 @@ from moorage.keystone.backend.adoption.policy import reclaims
 from moorage.keystone.backend.decide import AnyState
 from moorage.keystone.backend.decide_deletion import CREATE_GRACE_SECONDS
 from moorage.keystone.backend.directory.config.state import IGNORED, UserLookup
+from moorage.keystone.backend.directory.group_backoff import attempts_of
 from moorage.keystone.backend.directory.observe_roles import with_directory_roles
 from moorage.keystone.backend.directory.state import DirectoryState
 from moorage.keystone.backend.federation.hand_edits import bypassed_edit
@@ -71,6 +72,7 @@ async def simulate(
         for _ in range(_MAX_HOLDS):
             if await simulation.force_held_changes():
                 await simulation.collect(held=True)
+        simulation.end_backoffs_of_replaced_settings()
 
     changes = _without_blind_rewrites(simulation.changes, recognized | resources.stand_ins.keys())
     report = build_report(reader.url, resources, changes, backends, files.uncompared, cloud)
@@ -146,6 +148,14 @@ class _Simulation(Runner):
         self._cloud.on_write = partial(self._record, held)
         await self.converge([key_of(obj) for obj in self._resources.backends])
         self.changes += self._files.changes(self.store.cache, held=held)
+
+    def end_backoffs_of_replaced_settings(self) -> None:
+        """Keystone looked up groups with its old settings, so a failure must not delay an apply of the new ones."""
+        for change in self.changes:
+            state = self._last_states.get(change.backend)
+            if _stores_config(change) and change.write.method == "PUT" and not change.held:
+                assert isinstance(state, DirectoryState)
+                attempts_of(self.ctx, state).end_backoff(self.ctx.now())
 
     def role_warnings(self) -> Iterator[str]:
         """Omit an event that repeats the reason why its backend is blocked."""

@@ -9,8 +9,9 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Sequence
 
-from moorage.app.plan.assignments import INHERITED, target_of, title_of
+from moorage.app.plan.assignments import title_of
 from moorage.core.meta import JsonObject, key_of
+from moorage.openstack.identity.access import scope_in
 from moorage.openstack.identity.errors import IdentityError
 
 from .cloud import Cloud
@@ -44,9 +45,9 @@ def _undeclared(cloud: Cloud, spec: JsonObject) -> Iterator[str]:
         if group.get("domain_id") not in domains or tuple(map(str.casefold, _names(cloud, item))) in declared:
             continue
 
-        kind, id = target_of(item)
-        scope = [f"--{kind}", id, *(["--inherited"] if INHERITED in item["scope"] else [])]
-        removal = shlex.join(["openstack", "role", "remove", "--group", group["id"], *scope, item["role"]["id"]])
+        scope = scope_in(item["scope"])
+        target = [f"--{scope.kind}", scope.id, *(["--inherited"] if scope.inherited else [])]
+        removal = shlex.join(["openstack", "role", "remove", "--group", group["id"], *target, item["role"]["id"]])
         yield f"{title_of(item, cloud.by_id)} is not declared, and stays. To revoke it: {removal}"
 
 
@@ -65,14 +66,14 @@ def _names(cloud: Cloud, item: JsonObject) -> tuple[str, ...]:
     def name(kind: str, id: str | None) -> str:
         return cloud.by_id(kind, id)["name"] if id else ""
 
-    kind, id = target_of(item)
+    scope = scope_in(item["scope"])
     role = cloud.by_id("role", item["role"]["id"])
-    project = cloud.by_id(kind, id) if kind == "project" else {}
+    project = cloud.by_id("project", scope.id) if scope.kind == "project" else {}
     return (
         name("group", item["group"]["id"]),
         role["name"],
         name("domain", role.get("domain_id")),
         project.get("name", ""),
-        name("domain", id if kind == "domain" else project.get("domain_id")),
-        item["scope"].get(INHERITED, ""),
+        name("domain", scope.id if scope.kind == "domain" else project.get("domain_id")),
+        "projects" if scope.inherited else "",
     )

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import count
 from pathlib import Path
 from typing import Final
 
+from moorage.app.plan.changes import Change
 from moorage.app.plan.report import Obstacle, Report
 from moorage.app.plan.resources import Resources
-from moorage.app.plan.runner import CONTROLLERS, Runner
+from moorage.app.plan.runner import CONTROLLERS
 from moorage.app.plan.simulation import ROLE_RETAINED, simulate
 from moorage.app.plan.store import Store
 from moorage.app.status import explanation, state_of
@@ -22,10 +25,12 @@ from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.types.backend import CONFIG_PROJECTED
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.kube.resources import SECRETS
 from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.spec import Event
 
-from .cloud import Cloud, Writing
+from .approval import Approval
+from .cloud import Cloud
 from .declare import Request, declare
 from .file import State, read_state
 from .follow import follow
@@ -33,6 +38,7 @@ from .journal import Journal
 from .other_roles import undeclared_roles
 from .published import read_published, rebuild, released_in, write_files
 from .record import own_record, read_records, reclaimed_records
+from .writing import Writing
 
 _PUBLISHED_REASONS: Final = (CONFIG_PROJECTED, IGNORED, "WaitingForWebServer")
 """The reasons of ConfigProjected with which a backend's files are fit to install."""
@@ -41,6 +47,7 @@ _DELETION_OUTCOMES: Final = {
     "Release": "released. Its users keep their logins and roles",
     "Restore": "released, with its original settings",
 }
+_MAX_PLANS: Final = 5
 _UNDECLARED: Final = "only the state has it, so it stays as it is. Add its manifest, or delete it with --prune"
 
 
@@ -65,7 +72,6 @@ class Session:
         self._cloud = cloud
         self._request = request
         self._allowed = allowed
-        self._is_confirmed = False
         self._lockouts = Lockouts()  # shared by the plan and the apply, so that a wrong password is sent once
 
         stored = read_state(path)
@@ -94,55 +100,72 @@ class Session:
         self._published = followed.renamed_in(read_published(out, self._stored))
 
     async def plan(self, complete: Callable[[Resources], Resources] = lambda resources: resources) -> Report:
-        """`complete` may add stand-ins for missing Secrets. They never reach `apply`."""
+        """`complete` may add stand-ins for missing Secrets. Such a plan must not be applied."""
         declared = self._resources.secrets
         published = self._published.secrets
         if not self._published.is_latest and any(map(self._resources.has_files, self._state.backends)):
             published = await rebuild(self._state, _joined(published, declared), self._cloud, self._allowed)
         self._resources = replace(self._resources, secrets=_joined(published, declared))
 
-        cloud = self._cloud
-        report = await simulate(complete(self._resources), cloud, self._allowed, self._lockouts)
+        self._resources = complete(self._resources)
+        report = await self._simulate(self._resources)
 
-        undeclared = [Obstacle(key, "NotDeclared", _UNDECLARED) for key in self._declaration.undeclared]
-        return replace(
-            report,
-            changes=[change for change in report.changes if change.backend in self._resources.declared],
-            obstacles=[*report.obstacles, *undeclared],
-            gaps=[gap for gap in report.gaps if gap.id != "address"],
-            warnings=[*report.warnings, *self._earlier_failures(), *undeclared_roles(cloud, self._new_backends())],
-        )
+        others = undeclared_roles(self._cloud, self._new_backends())
+        return replace(report, warnings=[*report.warnings, *self._earlier_failures(report), *others])
 
-    def approve(self, plan: Report, confirm: Callable[[], None]) -> None:
-        """Call `confirm`, which raises to refuse, if the plan changes anything."""
+    def apply(
+        self, plan: Report, loop: asyncio.Runner, show: Callable[[Report], None], confirm: Callable[[], None]
+    ) -> Result:
+        """Make only the changes of a plan that was shown. Even without changes, this checks the backends.
+
+        Any other change leads to a new plan, which is passed to `show`. `confirm` raises to refuse a plan. It runs
+        outside the loop, which would delay Ctrl-C.
+        """
         self._check_applicable(plan)
-
         if any(not change.held for change in plan.changes) or self._changes_declaration():
             confirm()
-            self._is_confirmed = True
             self._cloud.forget_reads()  # the answer may have taken long
 
-    async def apply(self, confirm: Callable[[], None]) -> Result:
-        """Even without changes, this checks the backends. `confirm` is called if a write turns out to be needed."""
         resources = self._resources
         store = Store(CONTROLLERS, (resources.keystone, *resources.backends, *resources.secrets))
         out = self._out if self._published.is_latest else None
         journal = Journal(self._path, out, self._cloud.api, self._stored, self._record, self._declaration, store)
+        events: list[tuple[Key, Event]] = []
+
+        for number in count(1):
+            writing = Writing(self._cloud, journal, resources, Approval(plan.changes))
+            events += loop.run(writing.run(self._allowed, self._lockouts))
+            if not writing.unplanned:
+                break
+
+            if all(change.request for change in writing.unplanned):  # saved files would be missing from later plans
+                journal.finish()
+            if number == _MAX_PLANS:
+                why = f"each of {number} plans lacked a change, most recently of {writing.unplanned[0].title}"
+                raise RefusedError("the apply is unfinished", why, "Check what else changes Keystone, and apply again")
+
+            resources = _continued(resources, store)
+            plan = _including(writing.unplanned, loop.run(self._simulate(resources)))
+            show(plan)
+            _confirm_again(confirm)
+            self._cloud.forget_reads()
+
         result = Result()
-
-        def before_write() -> None:
-            if not self._is_confirmed:  # such as the repair of a stored password
-                confirm()
-                self._is_confirmed = True
-            journal.before_write()
-
-        async with Runner(store, Writing(self._cloud, before_write), self._allowed, self._lockouts) as runner:
-            await runner.converge(resources.declared)
-
         backends = {key_of(obj): obj for obj in store.cache.list(BACKEND.resource)}
-        self._judge(backends, runner.events, result)
+        self._judge(backends, events, result)
         self._finish(journal, backends, result)
         return result
+
+    async def _simulate(self, resources: Resources) -> Report:
+        report = await simulate(resources, self._cloud, self._allowed, self._lockouts)
+
+        undeclared = [Obstacle(key, "NotDeclared", _UNDECLARED) for key in self._declaration.undeclared]
+        return replace(
+            report,
+            changes=[change for change in report.changes if change.backend in resources.declared],
+            obstacles=[*report.obstacles, *undeclared],
+            gaps=[gap for gap in report.gaps if gap.id != "address"],
+        )
 
     def _check_applicable(self, plan: Report) -> None:
         new = set(map(key_of, self._new_backends()))
@@ -156,11 +179,12 @@ class Session:
         if has_files and self._out is None and not self._request.delete:
             raise InputError("--out", "is required, because these backends have files to install", "Name a new folder")
 
-    def _earlier_failures(self) -> Iterator[str]:
+    def _earlier_failures(self, plan: Report) -> Iterator[str]:
         """A plan assumes that files are installed, so it may not find these again."""
+        blocked = {(item.backend, item.reason) for item in plan.obstacles}
         for backend in self._state.backends:
             state = state_of(backend)
-            if not state.succeeds:
+            if not state.succeeds and (key_of(backend), state.reason) not in blocked:
                 reason, _ = explanation(state)
                 yield f"{key_of(backend)}: the last apply ended with {reason}. Only an apply checks all of it again"
 
@@ -234,6 +258,29 @@ class Session:
                 f"{self._out}: has a new passphrase, so installing it interrupts sign-ons in progress. To keep one,"
                 f" add the Secret {name} with the key passphrase to the manifests"
             )
+
+
+def _continued(resources: Resources, store: Store) -> Resources:
+    """Return the resources as a stopped apply has left them."""
+    (keystone,) = store.cache.list(EXTERNAL.resource)
+    backends = list(store.cache.list(BACKEND.resource))
+    secrets = list(store.cache.list(SECRETS))
+    return replace(resources, keystone=keystone, backends=backends, secrets=secrets, installed={}, warnings=[])
+
+
+def _including(stopped: Sequence[Change], plan: Report) -> Report:
+    """A plan makes assumptions, such as a working web server, so it may again lack the change that was stopped."""
+    planned = Approval(plan.changes)
+    lasting = (item for item in stopped if not item.temporary)
+    missing = [item for item in lasting if not planned.allows(item.write.method, item.write.path, item.write.body)]
+    return replace(plan, changes=sorted([*missing, *plan.changes], key=lambda change: change.backend))
+
+
+def _confirm_again(confirm: Callable[[], None]) -> None:
+    try:
+        confirm()
+    except RefusedError as error:
+        raise RefusedError(error.what, "only changes of the earlier plans were made", "Apply again to finish") from None
 
 
 def _has_sound_files(backend: JsonObject) -> bool:
