@@ -26,6 +26,15 @@ def provider(*roles, **block):
     return clouds.oidc(roles=roles, **{"identityProviderName": "acme"} | block)
 
 
+def on_system(*roles):
+    groups = [{"name": "staff", "extraRoleAssignments": [{"role": role, "system": True} for role in roles]}]
+    return merge_patch(provider(), {"spec": {"groups": groups}})
+
+
+def owning(*roles):
+    return merge_patch(provider(*roles), {"spec": {"roleOwnership": "All"}})
+
+
 def tables(site):
     federated = ("providers", "mappings", "protocols", "groups", "roles", "grants")
     cloud = site.cloud
@@ -64,7 +73,7 @@ async def test_state_moves_to_a_clone_and_back(site, command, roles):
     assert site.roles == {"reader"}
 
 
-@pytest.mark.parametrize("backend", [directory, provider])
+@pytest.mark.parametrize("backend", [directory, provider, on_system, owning])
 async def test_restored_role_is_revoked_again(site, backend):
     await site.apply(backend("member"))
     backup = back_up(site)

@@ -82,7 +82,7 @@ def _removed_roles(backend: JsonObject, successor: JsonObject) -> Iterator[JsonO
 
     for group in _applied(backend, "groups"):
         kept = remaining.get(group.get("id"), {})
-        for kind in ("grants", "preexisting"):
+        for kind in ("grants", "preexisting", "extraGrants", "extraPreexisting"):
             removed = [item for item in group.get(kind, ()) if item not in kept.get(kind, ())]
             if removed and group.get("id"):
                 yield {"name": group["name"], "id": group["id"], kind: removed}
