@@ -7,6 +7,7 @@ from contextlib import suppress
 
 import pytest
 from tests.keystone.plan import clouds
+from tests.keystone.plan.drift import change_by_hand
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.triggers import held_change
@@ -36,17 +37,6 @@ def random_backends(rng, adopted):
         clouds.adopting(backend) if name in adopted else merge_patch(backend, {"spec": {"domain": domain}})
         for name, backend in zip(NAMES, (corp, acme), strict=True)
     ]
-
-
-def change_by_hand(rng, cloud):
-    objects = cloud.federated
-    for item in (*list(cloud.domains.values())[1:], *objects.providers.values()):
-        if rng.random() < 0.15:
-            item["enabled"] = False
-
-    for table in (objects.grants, objects.protocols, cloud.configs):
-        if rng.random() < 0.1:
-            table.clear()
 
 
 class Recording:

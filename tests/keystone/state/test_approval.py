@@ -10,7 +10,7 @@ from unittest.mock import patch
 import pytest
 from tests.keystone.external.stub_cloud import UNREACHABLE_URL
 from tests.keystone.plan import clouds
-from tests.keystone.plan.test_exactness import change_by_hand
+from tests.keystone.plan.drift import change_by_hand
 from tests.keystone.state.harness import NOBODY, directory
 
 from moorage.apiserver.patch import merge_patch

@@ -8,8 +8,8 @@ from unittest.mock import patch
 import pytest
 from tests.crashpoints import Fence, Killed
 from tests.keystone.plan import clouds
+from tests.keystone.state.crashes import fenced
 from tests.keystone.state.harness import directory, open_site
-from tests.keystone.state.test_safety import fenced
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.state import file

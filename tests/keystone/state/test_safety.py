@@ -11,6 +11,7 @@ import pytest
 from tests.crashpoints import Fence, Killed
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 from tests.keystone.plan import clouds
+from tests.keystone.state.crashes import fenced
 from tests.keystone.state.harness import directory, open_site
 
 from moorage.apiserver.patch import merge_patch
@@ -134,17 +135,6 @@ async def test_operators_objects_are_a_conflict(site):
     assert site.cloud.writes() == []
 
     await site.apply(merge_patch(backend, {"metadata": {"annotations": {RECLAIM: "1234"}}}))
-
-
-def fenced(owner, name, fence, counts=lambda *_: True):
-    original = getattr(owner, name)
-
-    def call(*arguments, **options):
-        if counts(*arguments):
-            fence()
-        return original(*arguments, **options)
-
-    return patch.object(owner, name, call)
 
 
 def is_new_content(path, content):
