@@ -1,7 +1,8 @@
 """CPU time of `moorage apply --state` for a directory with 500 groups: against 50 groups, and without a change against a plan.
 
 Each run is a whole process against a stub Keystone. Every group has a role on a project of its own. The directory
-refuses the command's connections, so only Keystone looks the groups up.
+refuses the command's connections, so only Keystone looks the groups up. Both values of `roleOwnership` are measured.
+The benchmark fails if an apply without a change writes to Keystone or to the state file.
 """
 
 from __future__ import annotations
@@ -30,20 +31,28 @@ class _Cost(NamedTuple):
 
 
 def measure(plan: Plan) -> list[Row]:
+    return [row for ownership in ("Assigned", "All") for row in _measure(plan, ownership)]
+
+
+def _measure(plan: Plan, ownership: str) -> list[Row]:
     few = plan.count(50)
     many = 10 * few
 
     def run(groups: int, round_: int) -> _Cost:
-        return asyncio.run(_run(groups, plan.folder / f"{groups}-{round_}", plan.folder))
+        return asyncio.run(_run(groups, plan.folder / f"{ownership}-{groups}-{round_}", plan.folder, ownership))
 
     run(1, -1)  # writes bytecode
     pairs = [(run(few, round_), run(many, round_)) for round_ in range(plan.repetitions)]
 
+    first = [(big.first_apply, small.first_apply) for small, big in pairs]
+    idle = [(big.idle_apply, small.idle_apply) for small, big in pairs]
+    planned = [(big.idle_apply, big.plan) for _, big in pairs]
+
+    suffix = ", owning all roles" if ownership == "All" else ""
     return [
-        _row(
-            f"apply of {many} groups against {few}", 12, [(big.first_apply, small.first_apply) for small, big in pairs]
-        ),
-        _row(f"apply of {many} unchanged groups against a plan", 1.5, [(big.idle_apply, big.plan) for _, big in pairs]),
+        _row(f"apply of {many} groups against {few}{suffix}", 12, first),
+        _row(f"apply of {many} unchanged groups against {few}{suffix}", 12, idle),
+        _row(f"apply of {many} unchanged groups against a plan{suffix}", 1.5, planned),
     ]
 
 
@@ -52,10 +61,11 @@ def _row(title: str, goal: float, pairs: list[tuple[float, float]]) -> Row:
     return Row(f"{title}, CPU", *ratio.sides("ms"), str(ratio), f"<= {goal} x", ratio.median <= goal)
 
 
-async def _run(groups: int, folder: Path, cache: Path) -> _Cost:
+async def _run(groups: int, folder: Path, cache: Path, ownership: str) -> _Cost:
     async with open_site(folder) as site:
         tenants = site.cloud.add("tenants")["id"]
         backend = directory()
+        backend["spec"]["roleOwnership"] = ownership
         for name in (f"team-{number}" for number in range(groups)):
             site.cloud.directory_groups[name] = name
             site.cloud.federated.project(name, tenants)

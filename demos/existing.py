@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import sys
 from dataclasses import dataclass
 from pathlib import Path
@@ -23,6 +24,7 @@ from moorage.keystone.types.backend import ADOPT
 
 OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --out files"
 PROJECT = "lab"
+ROLE_LINE = f"- {{role: member, project: {{name: {PROJECT}, domainName: Default}}}}"
 
 
 @dataclass
@@ -46,22 +48,41 @@ class Demo(CloudCommands):
         self.moorage(f"apply {OPTIONS}")
         expect((self.folder / "state.json").read_text() == saved, "a second run changes nothing")
 
-    def grant_and_revoke(self) -> None:
-        log(f"Give the directory's group {GROUP} a role on the project {PROJECT}")
+    def revoke_imported_role(self) -> None:
+        log(f"The audit imported the hand-made role of the group {GROUP}. Delete its line: {ROLE_LINE}")
+        expect("member" in self.roles_of("u0"), f"so far, its member u0 logs in to the project {PROJECT}")
         earlier = (self.folder / "state.json").read_text()
-        role = {"role": "member", "project": {"name": PROJECT, "domainName": "Default"}}
-        self.edit("corp.yaml", {"spec": {"groups": [{"name": GROUP, "roleAssignments": [role]}]}})
-        self.show(f"apply {OPTIONS} --yes")
-        expect(self.reaches_project("u0"), "its member u0 logs in to the project")
 
-        log("Remove the role from the manifest, and apply that with an old copy of the state")
-        self.edit("corp.yaml", {"spec": {"groups": None}})
+        manifest = self.folder / "manifests/corp.yaml"
+        lines = manifest.read_text().splitlines(keepends=True)
+        manifest.write_text("".join(line for line in lines if line.strip() != ROLE_LINE))
+        self.show(f"apply {OPTIONS} --yes")
+        expect(not self.roles_of("u0"), "u0 can no longer log in to the project")
+
+        log("Apply with an old copy of the state")
         (self.folder / "old.json").write_text(earlier)
         refusal = self.show(f"apply {OPTIONS.replace('state.json', 'old.json')} --yes", status=1)
-        expect("stale" in refusal, "it is refused, because it does not know of the role")
+        expect("stale" in refusal, "it is refused")
 
+    def remove_undeclared_admin(self) -> None:
+        log(f"Give {GROUP} the role admin by hand")
+        self.grant_by_hand("admin")
+        expect("admin" in self.roles_of("u0"), "u0 logs in as an administrator")
+
+        log("Lose the state file, and reclaim the backends with a new one")
+        (self.folder / "state.json").unlink()
+        shutil.rmtree(self.folder / "files")
+        refusal = self.show(f"apply {OPTIONS} --yes", status=1)
+        self.reclaim(refusal)
+
+        report = self.show(f"apply {OPTIONS} --yes", status=1)
+        expect("ChangeHeldBack" in report and "'admin'" in report, "the new state reports the undeclared role")
+        expect("admin" in self.roles_of("u0"), "it revokes nothing until you accept that")
+
+        log("Accept the revocation")
+        self.show("force-rollout KeystoneIdentityBackend/corp --state state.json")
         self.show(f"apply {OPTIONS} --yes")
-        expect(not self.reaches_project("u0"), "with the latest state, u0 loses the role")
+        expect(not self.roles_of("u0"), "u0 is no longer an administrator")
 
     def make_mistakes(self) -> None:
         log("Plan an edit that forgets the user filter")
@@ -82,12 +103,16 @@ class Demo(CloudCommands):
         log("Release the directory and the provider")
         expect("ACCESS]" not in self.show(f"delete {OPTIONS} --yes"), "nobody gains or loses access")
 
-    def reaches_project(self, user: str) -> bool:
-        identity = {"methods": ["token"], "token": {"id": self.cloud.login(user, f"{user}-password", "corp").token}}
+    def grant_by_hand(self, role_name: str) -> None:
+        (domain,) = self.cloud.admin("GET", "/domains?name=corp")["domains"]
+        (group,) = self.cloud.admin("GET", f"/groups?domain_id={domain['id']}&name={GROUP}")["groups"]
+        (project,) = self.cloud.admin("GET", f"/projects?name={PROJECT}")["projects"]
+        (role,) = self.cloud.admin("GET", f"/roles?name={role_name}")["roles"]
+        self.cloud.admin("PUT", f"/projects/{project['id']}/groups/{group['id']}/roles/{role['id']}")
+
+    def roles_of(self, user: str) -> set[str]:
         scope = {"project": {"name": PROJECT, "domain": {"id": "default"}}}
-        return (
-            self.cloud.request("POST", "/auth/tokens", {"auth": {"identity": identity, "scope": scope}}).status == 201
-        )
+        return self.cloud.roles_in(scope, self.cloud.login(user, f"{user}-password", "corp"))
 
 
 def scenario(folder: Path, stack: contextlib.ExitStack) -> None:
@@ -101,12 +126,14 @@ def scenario(folder: Path, stack: contextlib.ExitStack) -> None:
         return cloud_objects(demo.cloud), demo.cloud.admin("GET", "/services")
 
     before = objects()
+    demo.grant_by_hand("member")
     keep = os.environ.get("KEEP")
 
     with users_logging_in(in_use):
         demo.audit_and_import()
         demo.adopt()
-        demo.grant_and_revoke()
+        demo.revoke_imported_role()
+        demo.remove_undeclared_admin()
         demo.make_mistakes()
         if not keep:
             demo.release()
@@ -115,7 +142,7 @@ def scenario(folder: Path, stack: contextlib.ExitStack) -> None:
         log("The directory and the provider are still adopted. Try this in another terminal:")
         demo.suggest_and_wait(f"cd {folder}", f"moorage plan {OPTIONS}", f"moorage delete {OPTIONS}")
     else:
-        expect(objects() == before, "the cloud's objects equal those before")
+        expect(objects() == before, "the cloud's objects equal those before, except for the revoked role")
 
 
 if __name__ == "__main__":

@@ -205,7 +205,7 @@ def _add_provider(cloud: ExistingCloud, remote_ids: dict[str, str]) -> str:
 
 
 @contextmanager
-def cloud_in_use(folder: Path, *, release: int = 30, kolla: bool = False) -> Iterator[CloudInUse]:
+def cloud_in_use(folder: Path, *, release: int = 30, kolla: bool = False, list_limit: int = 0) -> Iterator[CloudInUse]:
     """Serve the cloud and its directory. The users of `user_ids` have logged in, and the filter excludes u2."""
     options = {"prefix": ""} if kolla else {"domain_configurations_from_database": True}
     remote_ids = {"openid": ISSUER} if kolla else {"openid": ISSUER, "mapped": ENTITY_ID}
@@ -218,6 +218,8 @@ def cloud_in_use(folder: Path, *, release: int = 30, kolla: bool = False) -> Ite
         else:
             (cloud.settings / "federation.conf").write_text(_KEYSTONE_CONF)
             (cloud.includes / "federation.conf").write_text(_APACHE_CONF)
+        if list_limit:
+            (cloud.settings / "limit.conf").write_text(f"[DEFAULT]\nlist_limit = {list_limit}\n")
         cloud.start()
 
         project = _create(cloud, "project", name="research", domain_id="default")

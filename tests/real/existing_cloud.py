@@ -188,6 +188,12 @@ class ExistingCloud:
         auth = {"identity": {"methods": ["password"], "password": credentials}} | ({"scope": scope} if scope else {})
         return self.request("POST", "/auth/tokens", {"auth": auth})
 
+    def roles_in(self, scope: Any, login: Response) -> set[str]:
+        """Return the roles that an unscoped login gets in a scope, or none if Keystone refuses that scope."""
+        auth = {"identity": {"methods": ["token"], "token": {"id": login.token}}, "scope": scope}
+        response = self.request("POST", "/auth/tokens", {"auth": auth})
+        return set() if response.status == 401 else {role["name"] for role in response.body["token"]["roles"]}
+
     def admin_request(self, method: str, path: str, body: Any = None) -> Response:
         """Send a request with the administrator's project token, which is renewed if Keystone refuses it."""
         if self._token:

@@ -15,6 +15,10 @@ _AMBIGUOUS: Final = re.compile(r"[yYnN]|[-+]?(\d[\d_]*(\.\d*)?([eE][-+]?\d+)?|0[
 """Strings that some YAML parsers read as numbers or booleans. kubectl reads an RSA key's `n` as `false`."""
 
 
+class OneLine(dict[str, Any]):
+    """A mapping that is written in flow style."""
+
+
 class _Dumper(yaml.SafeDumper):
     def ignore_aliases(self, data: Any) -> bool:  # noqa: ARG002 - signature of the base class
         return True
@@ -27,6 +31,7 @@ def _represent(dumper: yaml.SafeDumper, text: str) -> yaml.ScalarNode:
 
 
 _Dumper.add_representer(str, _represent)
+_Dumper.add_representer(OneLine, lambda dumper, item: dumper.represent_mapping("tag:yaml.org,2002:map", item, True))
 
 
 def dump_all(objects: Iterable[JsonObject]) -> str:

@@ -12,11 +12,12 @@ from moorage.core.meta import Key
 from moorage.core.unfilled import unfilled
 from moorage.core.yamlwrite import dump_all
 from moorage.files import MEDIUM_FILE, read_limited
-from moorage.keystone.audit import backends, external_keystone
+from moorage.keystone.audit import backends, external_keystone, group_roles
 from moorage.keystone.audit.api import Api
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.importing.host_files import DomainFile, HostFiles
 from moorage.keystone.importing.ldap import certificates_in
+from moorage.keystone.importing.result import Imported
 from moorage.runtime.manifests.files import text_of
 
 
@@ -29,10 +30,14 @@ def build_manifests(api: Api, snapshot: Snapshot, key: Key, current: Deployment)
     notes: list[str] = []
     host = _host_files(current, snapshot, notes)
     found = backends.convert(snapshot, key, host)
-    for finding in admission_findings(found.converted):
-        if finding.severity == "error":
-            found.skipped.setdefault(finding.file, finding.message)
+    found.skipped |= _refusals(found.converted)
     results = {label: result for label, result in found.converted.items() if label not in found.skipped}
+
+    for result in results.values():
+        group_roles.declare(snapshot, result)
+    for label, why in _refusals(results).items():
+        group_roles.leave_out(results[label], why)
+
     keystone, secrets = external_keystone.build(snapshot, key, api, _ca_bundle(api), results.values(), host)
 
     notes += [f"{label}: skipped: {why}" for label, why in found.skipped.items()]
@@ -48,6 +53,15 @@ def build_manifests(api: Api, snapshot: Snapshot, key: Key, current: Deployment)
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": key.namespace}}
     files = {f"{key.name}.secrets.yaml": dump_all(secrets), f"{key.name}.yaml": dump_all([namespace, keystone])}
     return Manifests(files | files_of(results), notes)
+
+
+def _refusals(results: dict[str, Imported]) -> dict[str, str]:
+    """Return the first admission error of each backend."""
+    errors: dict[str, str] = {}
+    for finding in admission_findings(results):
+        if finding.severity == "error":
+            errors.setdefault(finding.file, finding.message)
+    return errors
 
 
 def _host_files(current: Deployment, snapshot: Snapshot, notes: list[str]) -> HostFiles:

@@ -77,3 +77,6 @@ def _attachment(destination: Destination) -> Iterator[str]:
     yield "  mode: Manage"
     yield "  # Retain keeps the domain when you delete this resource. Delete removes it."
     yield "  deletionPolicy: Retain"
+
+    yield "# All revokes every role of this domain's groups that is not declared here. Assigned keeps those of others."
+    yield "roleOwnership: All"

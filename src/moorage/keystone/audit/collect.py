@@ -246,12 +246,15 @@ class _Reader:
     def read_assignments(self) -> None:
         """Keystone looks names up in the directories. If one is broken, the list without names still works."""
         self._progress("reading role assignments, which can take minutes on a large cloud")
+        gaps = len(self.snapshot.gaps)
         for what, query in (("names in role assignments", {"include_names": "true"}), ("role assignments", {})):
             if query and (self.snapshot.silent_directories or self.snapshot.lookup_timed_out):
                 self.snapshot.gaps.append(Gap("failed", what, _DIRECTORY_FAILS))
                 continue
             with self._reading(what):
                 self.snapshot.assignments = self._list(what, "/role_assignments", "role_assignments", query)
+                is_filtered = self._api.access.domain_scoped  # Keystone silently omits the other scopes
+                self.snapshot.has_all_assignments = len(self.snapshot.gaps) == gaps and not is_filtered
                 return
 
     def read_administrators(self) -> None:

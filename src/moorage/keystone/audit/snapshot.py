@@ -77,6 +77,8 @@ class Snapshot:
     missing_groups: set[GroupRef] = field(default_factory=set)
     missing_roles: set[str] = field(default_factory=set)
     assignments: list[JsonObject] = field(default_factory=list)
+    has_all_assignments: bool = False
+    """Whether `assignments` covers the whole cloud, with names."""
     administrators: dict[str, str] = field(default_factory=dict)
     """Display names by user ID."""
     credentials: dict[str, list[JsonObject]] = field(default_factory=dict)

@@ -23,6 +23,8 @@ spec:
     mode: Manage
     # Retain keeps the domain when you delete this resource. Delete removes it.
     deletionPolicy: Retain
+  # All revokes every role of this domain's groups that is not declared here. Assigned keeps those of others.
+  roleOwnership: All
   type: LDAP
   ldap:
     # To add standby servers, separate the addresses with commas.

@@ -1,0 +1,73 @@
+"""Declare the existing roles of a domain's groups in its imported backend."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.core.yamlwrite import OneLine
+from moorage.keystone.importing.result import Imported
+
+from .snapshot import Snapshot
+
+_MAX_PLAIN: Final = 32
+"""The limit of `roleAssignments`. Further entries go into `extraRoleAssignments`."""
+
+
+def declare(snapshot: Snapshot, result: Imported) -> None:
+    """Groups that share a name get an entry each. Admission refuses that, while merging them could widen access."""
+    if not snapshot.has_all_assignments:
+        leave_out(result, "the audit did not see every role assignment with its names; see NOT SEEN")
+        return
+
+    by_group = defaultdict(list)
+    for assignment in snapshot.assignments:
+        group = assignment.get("group", {})
+        if group.get("domain", {}).get("name") == result.domain:
+            by_group[group["name"], group["id"]].append(_entry(assignment))
+
+    result.spec["roleOwnership"] = "All"
+    if by_group:
+        result.spec["groups"] = [_group(name, by_group[name, id], result.domain) for name, id in sorted(by_group)]
+
+
+def leave_out(result: Imported, why: str) -> None:
+    result.spec.pop("roleOwnership", None)
+    result.spec.pop("groups", None)
+    result.left_out.append(f"the groups' roles and roleOwnership, so Moorage will not revoke existing roles: {why}")
+
+
+def _entry(assignment: JsonObject) -> JsonObject:
+    role = assignment["role"]
+    entry: JsonObject = {"role": role["name"]}
+    if "domain" in role:
+        entry["roleDomain"] = role["domain"]["name"]
+
+    scope = assignment["scope"]
+    if project := scope.get("project"):
+        entry["project"] = {"name": project["name"], "domainName": project["domain"]["name"]}
+    elif "domain" in scope:
+        entry["domainName"] = scope["domain"]["name"]
+    else:
+        entry["system"] = True
+
+    if "OS-INHERIT:inherited_to" in scope:
+        entry["inherited"] = True
+    return entry
+
+
+def _group(name: str, entries: list[JsonObject], domain: str) -> JsonObject:
+    plain: list[JsonObject] = []
+    extra: list[JsonObject] = []
+    for entry in sorted(entries, key=repr):
+        has_room = len(plain) < _MAX_PLAIN
+        if has_room and entry.keys() == {"role", "project"}:
+            plain.append(OneLine(entry))
+        elif has_room and entry == {"role": entry["role"], "domainName": domain}:
+            plain.append(OneLine(role=entry["role"], domain=True))
+        else:
+            extra.append(OneLine(entry))
+
+    fields = {"name": name, "roleAssignments": plain, "extraRoleAssignments": extra}
+    return {field: value for field, value in fields.items() if value}

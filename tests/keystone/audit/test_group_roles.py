@@ -1,0 +1,98 @@
+"""The roles that `--out` imports."""
+
+import pytest
+from tests.keystone.audit.fake_keystone import DEFAULT, ROLES, error, rule
+from tests.keystone.audit.running import fill_in_and_lint
+from tests.keystone.audit.test_manifests import LDAP, specs
+
+pytestmark = pytest.mark.integration
+
+LAB = {"name": "lab", "domainName": "Default"}
+CORP = {"id": "corp-id", "name": "corp"}
+LISTING = "GET /role_assignments"
+
+
+def project(name="lab"):
+    return {"project": {"id": name, "name": name, "domain": DEFAULT}}
+
+
+def assignment(scope, role=ROLES["member"], **group):
+    return {"group": {"id": "staff-id", "name": "staff", "domain": CORP} | group, "role": role, "scope": scope}
+
+
+@pytest.fixture(params=["directory", "provider"], autouse=True)
+def corp(request, fake):
+    if request.param == "directory":
+        fake.add_domain("corp", **LDAP, group_tree_dn="ou=groups,dc=example,dc=org")
+    else:
+        fake.add_provider("corp", rule("OIDC-sub"))
+
+
+def assert_left_out(run, folder):
+    assert "not imported: the groups' roles and roleOwnership" in run("--out", "out").stderr
+    assert not specs(folder / "out")["corp"].keys() & {"groups", "roleOwnership"}
+
+
+def test_every_kind_is_imported(fake, run, tmp_path):
+    fake.assignments = [
+        assignment(project()),
+        assignment({"domain": CORP}),
+        assignment({"domain": DEFAULT}),
+        assignment({"domain": CORP, "OS-INHERIT:inherited_to": "projects"}),
+        assignment({"system": {"all": True}}),
+        assignment(project(), {"id": "own", "name": "member", "domain": DEFAULT}),
+        assignment(project("foreign"), id="other", domain=DEFAULT),
+        assignment(project("orphaned"), id="deleted", name="", domain={"id": "", "name": ""}),
+    ]
+    fake.add_users(1, "member")
+
+    run("--out", "out")
+
+    spec = specs(tmp_path / "out")["corp"]
+    (group,) = spec["groups"]
+    assert spec["roleOwnership"] == "All"
+    assert group["roleAssignments"] == [{"role": "member", "domain": True}, {"role": "member", "project": LAB}]
+    assert group["extraRoleAssignments"] == [
+        {"role": "member", "domainName": "Default"},
+        {"role": "member", "domainName": "corp", "inherited": True},
+        {"role": "member", "roleDomain": "Default", "project": LAB},
+        {"role": "member", "system": True},
+    ]
+    assert "- {role: member, system: true}\n" in (tmp_path / "out/corp.yaml").read_text()
+    assert fill_in_and_lint(tmp_path / "out").returncode == 0
+
+
+def test_long_list_continues_in_extra_assignments(fake, run, tmp_path):
+    fake.assignments = [assignment(project(f"p{number}")) for number in range(40)]
+
+    run("--out", "out")
+
+    (group,) = specs(tmp_path / "out")["corp"]["groups"]
+    assert (len(group["roleAssignments"]), len(group["extraRoleAssignments"])) == (32, 8)
+
+
+@pytest.mark.parametrize(
+    "responses",
+    [[error(403), error(403)], [error(500)], [(200, {"role_assignments": [], "truncated": True})] * 2],
+    ids=["refused", "no names", "truncated"],
+)
+def test_incomplete_listing_is_not_owned(fake, run, tmp_path, responses):
+    remaining = iter(responses)
+    fake.intercept = lambda request: request == LISTING and next(remaining, None)
+
+    assert_left_out(run, tmp_path)
+
+
+@pytest.mark.parametrize(
+    "assignments",
+    [
+        [assignment(project(f"p{number}")) for number in range(1033)],
+        [assignment(project(), name="n" * 129)],
+        [assignment(project()), assignment(project("other"), id="namesake")],
+    ],
+    ids=["too many", "long name", "shared name"],
+)
+def test_roles_that_do_not_fit_are_not_owned(fake, run, tmp_path, assignments):
+    fake.assignments = assignments
+
+    assert_left_out(run, tmp_path)
