@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import shutil
 import sys
 from dataclasses import dataclass
@@ -20,7 +21,7 @@ from tests.real.existing_cloud import CLOUD
 
 from demos.cloud_in_use import CloudCommands, users_logging_in
 from demos.steps import expect, log, run_demo
-from moorage.keystone.types.backend import ADOPT
+from moorage.keystone.types.backend import ADOPT, RECLAIM
 
 OPTIONS = f"-f manifests --os-cloud {CLOUD} --state state.json --out files"
 PROJECT = "lab"
@@ -73,7 +74,8 @@ class Demo(CloudCommands):
         (self.folder / "state.json").unlink()
         shutil.rmtree(self.folder / "files")
         refusal = self.show(f"apply {OPTIONS} --yes", status=1)
-        self.reclaim(refusal)
+        for backend, uid in re.findall(rf"(\w+) with {RECLAIM}=([\w-]+)", refusal):
+            self.edit(f"{backend}.yaml", {"metadata": {"annotations": {RECLAIM: uid}}})
 
         report = self.show(f"apply {OPTIONS} --yes", status=1)
         expect("ChangeHeldBack" in report and "'admin'" in report, "the new state reports the undeclared role")
