@@ -181,7 +181,11 @@ def test_own_access_stays(site):
     site.grant("project/admin", "admin")
     site.grant("project/p0")
     site.use_credential(
-        username="u0", password="u0-password", user_domain_name="corp", project_name="admin", project_domain_id="default"
+        username="u0",
+        password="u0-password",
+        user_domain_name="corp",
+        project_name="admin",
+        project_domain_id="default",
     )
     site.import_backends("corp")
     site.apply()
