@@ -86,9 +86,14 @@ class Site(CloudCommands):
 
 
 @pytest.fixture(scope="module", params=[30, pytest.param(25, marks=pytest.mark.acceptance)])
-def in_use(request, tmp_path_factory):
+def release(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def in_use(release, tmp_path_factory):
     folder = tmp_path_factory.mktemp("roles")
-    with cloud_in_use(folder, release=request.param, kolla=True, list_limit=LIST_LIMIT) as running:
+    with cloud_in_use(folder, release=release, kolla=True, list_limit=LIST_LIMIT) as running:
         cloud = running.cloud
         projects = [create(cloud, "project", name=name, domain_id="default") for name in PROJECTS]
         create(cloud, "project", name="child", parent_id=projects[1])
@@ -124,18 +129,20 @@ def site(in_use, tmp_path):
 
 def test_every_kind_is_imported_revoked_and_granted(site):
     for domain in GROUPS:
-        for scope in ("project/p0", "domain/corp", "domain/acme", "system"):
+        for scope in ("project/p0", "domain/corp", "domain/acme"):
             site.grant(scope, domain=domain)
         for scope in ("project/p1", "domain/tenants"):
             site.grant(scope, domain=domain, inherited=True)
         site.grant("project/p2", "operator", domain, domain_id="default")
+        site.grant("system", "reader", domain)  # not member: Keystone adds it to a federated token of any scope
 
-    scopes = [project("p0"), project("child"), project("tenant", "tenants"), project("p2"), SYSTEM]
+    scopes = [project("p0"), project("child"), project("tenant", "tenants"), project("p2")]
     scopes += [{"domain": {"name": name}} for name in GROUPS]
     hand_made = assignment_paths(site.cloud)
 
     def logins():
-        return ["member" in site.roles(scope, domain) for domain in GROUPS for scope in scopes]
+        members = ["member" in site.roles(scope, domain) for domain in GROUPS for scope in scopes]
+        return [*members, "reader" in site.roles(SYSTEM)]  # Keystone cannot scope a federated token to the system
 
     site.import_backends(*GROUPS)
     imported = {file: file.read_text() for file in site.folder.glob("manifests/*")}
@@ -147,6 +154,7 @@ def test_every_kind_is_imported_revoked_and_granted(site):
         site.declare(domain, groups=None)
     site.apply()
     assert not any(logins())
+    assert not any("/groups/" in path for path in assignment_paths(site.cloud))
 
     for file, text in imported.items():
         file.write_text(text)
@@ -218,12 +226,12 @@ def test_last_system_administrator_stays(site):
 def test_direct_role_is_only_reported(site):
     site.import_backends("corp")
 
-    assert "u0" in site.apply()
+    assert "UserRolesFound: These users have direct roles, which stay: 'u0'" in site.apply()
     assert "member" in site.roles(SCOPE)
 
 
 @pytest.mark.acceptance
-def test_domain_scoped_token_is_not_clean(site):
+def test_domain_scoped_token_is_not_clean(site, release):
     site.grant("domain/corp", "admin")
     site.import_backends("corp")
     site.apply()
@@ -233,7 +241,12 @@ def test_domain_scoped_token_is_not_clean(site):
 
     assert "not imported: the groups' roles" in site.write_manifests("scoped")
     assert "roleOwnership" not in (site.folder / "scoped/corp.yaml").read_text()
-    assert "scope" in site.apply(status=1)
+
+    if release == 25:
+        assert "RolesNotCompared" in site.show(f"plan {OPTIONS}", status=1)
+        assert "RolesNotCompared" in site.apply(status=1)
+    else:  # its policy already refuses to show the state's record
+        assert "not domain scope" in site.apply(status=3)
     assert site.roles(project("p0"))
 
 
