@@ -17,7 +17,7 @@ from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.secret import SecretText
 from moorage.keystone import backend
-from moorage.keystone.backend.adoption.policy import reclaims
+from moorage.keystone.backend.adoption.policy import on_delete, reclaims
 from moorage.keystone.backend.decide import AnyState
 from moorage.keystone.backend.decide_deletion import CREATE_GRACE_SECONDS
 from moorage.keystone.backend.directory.config.state import IGNORED, UserLookup
@@ -50,7 +50,7 @@ _BACKENDS: Final = backend.KIND.resource
 _MAX_HOLDS: Final = 3
 """Forcing one held change can reveal another."""
 ROLE_RETAINED: Final = "RoleRetained"
-USER_ROLES_FOUND: Final = "UserRolesFound"
+_USER_ROLES_FOUND: Final = "UserRolesFound"
 
 
 async def simulate(
@@ -66,7 +66,12 @@ async def simulate(
     async with _Simulation(resources, cloud, files, allowed, lockouts or Lockouts()) as simulation:
         await simulation.collect(held=False)
         backends = simulation.declared_backends()
-        warnings = [*resources.warnings, *simulation.role_warnings(), *simulation.mapping_warnings()]
+        warnings = [
+            *resources.warnings,
+            *_releases(resources),
+            *simulation.role_warnings(),
+            *simulation.mapping_warnings(),
+        ]
         remaining, unread = await simulation.remaining_roles()
 
         for _ in range(_MAX_HOLDS):
@@ -81,6 +86,12 @@ async def simulate(
 
 def _identity_of(cloud: Overlay) -> Identity:
     return Identity(cloud, Login("", "", SecretText("")), Tokens(partial(datetime.now, UTC)))
+
+
+def _releases(resources: Resources) -> Iterator[str]:
+    for item in map(backend.KIND.parse, resources.backends):
+        if item.metadata.deletion_timestamp and on_delete(item) == "Release":
+            yield f"{item.key}: will only be released, so its users keep their logins and roles. See spec.onDelete"
 
 
 def _recorded_names(backends: list[JsonObject]) -> Iterator[tuple[str, str]]:
@@ -161,7 +172,7 @@ class _Simulation(Runner):
         """Omit an event that repeats the reason why its backend is blocked."""
         blocked = {(key_of(obj), state_of(obj).reason) for obj in self.declared_backends()}
         for key, event in dict.fromkeys(self.events):
-            if event.reason in (ROLE_RETAINED, USER_ROLES_FOUND) and (key, event.reason) not in blocked:
+            if event.reason in (ROLE_RETAINED, _USER_ROLES_FOUND) and (key, event.reason) not in blocked:
                 yield f"{key}: {event.reason}: {event.message}"
 
     def mapping_warnings(self) -> Iterator[str]:

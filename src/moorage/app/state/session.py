@@ -153,6 +153,7 @@ class Session:
         result = Result()
         backends = {key_of(obj): obj for obj in store.cache.list(BACKEND.resource)}
         self._judge(backends, events, result)
+        result.warnings = [warning for warning in result.warnings if warning not in plan.warnings]
         self._finish(journal, backends, result)
         return result
 
