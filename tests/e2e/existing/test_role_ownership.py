@@ -218,6 +218,20 @@ def test_last_system_administrator_stays(site):
     assert "admin" in site.roles(SYSTEM)
 
     site.cloud.admin("PUT", other)
+    site.grant("project/research", domain="acme")  # a system grant alone leaves Keystone 25's cached listing stale
+    site.apply()
+    assert not site.roles(SYSTEM)
+
+
+@pytest.mark.acceptance
+def test_new_system_role_is_revoked(site):
+    """Keystone 25 omits a new system role from its cached list of assignments."""
+    site.import_backends("corp")
+    site.declare(groups=[{"name": GROUP, "extraRoleAssignments": [{"role": "reader", "system": True}]}])
+    site.apply()
+    assert site.roles(SYSTEM)
+
+    site.declare(groups=None)
     site.apply()
     assert not site.roles(SYSTEM)
 
