@@ -218,7 +218,6 @@ def test_last_system_administrator_stays(site):
     assert "admin" in site.roles(SYSTEM)
 
     site.cloud.admin("PUT", other)
-    site.grant("project/research", domain="acme")  # a system grant alone leaves Keystone 25's cached listing stale
     site.apply()
     assert not site.roles(SYSTEM)
 
@@ -233,6 +232,10 @@ def test_new_system_role_is_revoked(site):
 
     site.declare(groups=None)
     site.apply()
+    assert not site.roles(SYSTEM)
+
+    site.grant("system", "admin")
+    assert "role admin" in site.apply()
     assert not site.roles(SYSTEM)
 
 

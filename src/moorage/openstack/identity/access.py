@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Final, Literal
+from uuid import uuid4
 
 from moorage.core.meta import JsonObject
 
@@ -116,6 +117,17 @@ class Access:
         """Return a role's group grants and its total number of assignments, including those of users."""
         found = await self._caller.pages("/role_assignments", "role_assignments", {"role.id": role})
         return frozenset(grant for grant in map(grant_in, found) if grant), len(found)
+
+    async def assignments(self) -> list[JsonObject]:
+        """Return all assignments of users and groups."""
+        found = await self._caller.pages("/role_assignments", "role_assignments", {})
+        known = [item for item in found if "system" in item["scope"]]
+        return [*found, *(item for item in await self.system_assignments() if item not in known)]
+
+    async def system_assignments(self) -> list[JsonObject]:
+        """Keystone 25 keeps its cached lists after a system grant. Any value means "all", and a new one is uncached."""
+        found = await self._caller.pages("/role_assignments", "role_assignments", {"scope.system": uuid4().hex})
+        return [item for item in found if "system" in item["scope"]]
 
     async def _grants(self, query: dict[str, str]) -> frozenset[Grant]:
         found = await self._caller.pages("/role_assignments", "role_assignments", query)

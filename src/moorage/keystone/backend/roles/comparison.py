@@ -98,7 +98,7 @@ class _Reader:
         if await _sees_one_domain(self.identity):
             return _from_record(state, "a token for a domain sees only some; use one for a project or the system")
 
-        assignments = await self.identity.pages("/role_assignments", "role_assignments", {})
+        assignments = await self.identity.access.assignments()
         listed, gap = await self._undeclared(assignments) if is_resolved else ([], "the groups were not looked up")
         others = unassigned(state, listed)
 

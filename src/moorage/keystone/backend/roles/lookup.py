@@ -11,7 +11,7 @@ from typing import Final
 
 from moorage.keystone.backend.assignments import Assignment, Project
 from moorage.keystone.backend.state import BackendState
-from moorage.openstack.identity.access import SYSTEM, Grant, Scope
+from moorage.openstack.identity.access import SYSTEM, Grant, Scope, grant_in
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.openstack.identity.errors import IncompleteList
 
@@ -215,6 +215,12 @@ class _GrantReader:
 
     async def of(self, resolved: Mapping[Assignment, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
         """Return the existing grants among `resolved`, and possibly others."""
+        found = await self._listed(resolved, domains)
+        if any(grant.scope == SYSTEM and grant not in found for grant in resolved.values()):
+            found |= set(filter(None, map(grant_in, await self.identity.access.system_assignments())))
+        return found
+
+    async def _listed(self, resolved: Mapping[Assignment, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
         queries = plan_queries(resolved, domains, self.names.common_roles(self.identity.url, self.now))
         try:
             return await self._with(queries.roles) if queries.roles else await self._in(queries)
