@@ -245,3 +245,22 @@ async def test_without_the_field_a_removed_role_is_reported_until_it_is_gone_or_
 
     env.cloud.federated.grants.remove(earlier)
     assert await problem(env) is None
+
+
+async def test_each_retained_role_is_named_with_its_command(env):
+    earlier = [by_hand(env, "ops", role) for role in ("member", "reader")]
+    await declare(env, group("ops", "member", "reader"))
+    await declare(env)
+
+    message = (await env.condition(env.type))["message"]
+    assert all(f"remove --group {id} --domain {domain} {role}" in message for _, domain, id, role in earlier)
+
+
+async def test_project_in_the_wrong_domain_says_that_the_access_remains(env):
+    env.cloud.federated.project("lab", "default")
+    for domain in ("Default", "corp"):
+        role = {"role": "member", "project": {"name": "lab", "domainName": domain}}
+        await own(env, {"name": "staff", "roleAssignments": [role]})
+
+    assert (await problem(env), granted(env)) == ("RoleOrProjectNotFound", {("staff", "member", "lab")})
+    assert "access remains" in (await env.condition(env.type))["message"]

@@ -157,7 +157,8 @@ def build_report(
     for obj in backends:
         state = state_of(obj)
         if state.reason == "Deleting" or not (state.ready or (resources.uses_files and state.reason == IGNORED)):
-            message = _REVISION.sub("`moorage force-rollout` after the apply", without_notice(state.message))
+            force = f"`moorage force-rollout {obj['kind']}/{key_of(obj).name}` after the apply, with its --state or -n"
+            message = _REVISION.sub(force, without_notice(state.message))
             obstacles.append(Obstacle(key_of(obj), state.reason, for_command(message)))
         else:
             gaps += [Gap("directory", str(key_of(obj)), for_command(probe.message)) for probe in unmet_probes(state)]

@@ -6,12 +6,11 @@ They may be those of a lost state or of an operator. The new state cannot tell, 
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 
 from moorage.app.plan.assignments import title_of
 from moorage.core.meta import JsonObject, key_of
-from moorage.openstack.identity.access import scope_in
+from moorage.openstack.identity.access import Grant, scope_in
 from moorage.openstack.identity.errors import IdentityError
 
 from .cloud import Cloud
@@ -45,9 +44,7 @@ def _undeclared(cloud: Cloud, spec: JsonObject) -> Iterator[str]:
         if group.get("domain_id") not in domains or tuple(map(str.casefold, _names(cloud, item))) in declared:
             continue
 
-        scope = scope_in(item["scope"])
-        target = [f"--{scope.kind}", scope.id, *(["--inherited"] if scope.inherited else [])]
-        removal = shlex.join(["openstack", "role", "remove", "--group", group["id"], *target, item["role"]["id"]])
+        removal = Grant(group["id"], item["role"]["id"], scope_in(item["scope"])).removal_command
         yield f"{title_of(item, cloud.by_id)} is not declared, and stays. To revoke it: {removal}"
 
 

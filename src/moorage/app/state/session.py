@@ -17,9 +17,11 @@ from moorage.app.plan.simulation import ROLE_RETAINED, simulate
 from moorage.app.plan.store import Store
 from moorage.app.status import explanation, state_of
 from moorage.core.addresses import Network
+from moorage.core.edits import held_change_of
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.keystone.backend.adoption.policy import on_delete
+from moorage.keystone.backend.causes import SUSPECTED_TYPO
 from moorage.keystone.backend.directory.config.state import IGNORED
 from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.types.backend import CONFIG_PROJECTED
@@ -211,6 +213,10 @@ class Session:
             else:
                 reason, message = explanation(state)
                 result.problems.append(f"{key}: {reason}: {message}")
+
+                held = held_change_of(backends[key])
+                typos = [item for item in held.each if item.cause == SUSPECTED_TYPO] if held else []
+                result.problems += [f"{key}: {item.cause}: {item.message}" for item in typos]
 
         result.problems += [f"{key}: NotDeclared: {_UNDECLARED}" for key in self._declaration.undeclared]
         result.problems += [f"{key}: belongs to another Keystone" for key in self._resources.elsewhere]

@@ -30,7 +30,7 @@ from . import advisories, causes
 from .decide_config import has_no_conflicts
 from .holds import identity_gate
 from .render_inputs import Fault
-from .roles.ownership import retention_notes
+from .roles.ownership import retention_note
 from .rule import RuleResult
 from .state import BackendState
 
@@ -207,7 +207,8 @@ def events_of(
 
 
 def role_warnings(state: BackendState) -> list[Event]:
-    events = [Event("Warning", "RoleRetained", note) for note in retention_notes(state)]
+    note = retention_note(state)
+    events = [Event("Warning", "RoleRetained", note)] if note else []
     comparison = state.roles.comparison
     if comparison and comparison.user_roles:
         events.append(Event("Warning", "UserRolesFound", comparison.user_roles))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Final, Literal
@@ -38,6 +39,11 @@ class Grant:
         target = "system" if scope.kind == "system" else f"{scope.kind}s/{quoted(scope.id)}"
         path = f"/{target}/groups/{quoted(self.group)}/roles/{quoted(self.role)}"
         return f"/OS-INHERIT{path}/inherited_to_projects" if scope.inherited else path
+
+    @property
+    def removal_command(self) -> str:
+        target = [f"--{self.scope.kind}", self.scope.id, *(["--inherited"] if self.scope.inherited else [])]
+        return shlex.join(["openstack", "role", "remove", "--group", self.group, *target, self.role])
 
 
 class Access:

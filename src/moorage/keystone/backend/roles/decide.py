@@ -8,7 +8,7 @@ from moorage.keystone.backend.rule import OBJECT_POLL, RuleResult
 from moorage.keystone.backend.state import BackendState
 
 from .ownership import removals
-from .record import revocations
+from .record import kept_by_name, revocations
 from .state import GrantRoles, RevokeRoles
 from .typos import held_removals
 
@@ -33,4 +33,8 @@ def names_are_resolved(state: BackendState) -> RuleResult:
     """Poll until the referenced roles and projects exist."""
     if not state.roles.missing:
         return None
-    return Waiting("RoleOrProjectNotFound", f"{join_limited(state.roles.missing, 5)} not found", after=OBJECT_POLL)
+
+    message = f"{join_limited(state.roles.missing, 5)} not found"
+    if kept := kept_by_name(state):
+        message += f". Any earlier access remains until you correct or remove its entry: {join_limited(kept, 3)}"
+    return Waiting("RoleOrProjectNotFound", message, after=OBJECT_POLL)

@@ -74,13 +74,17 @@ def removals(state: BackendState) -> list[Entry]:
     return [entry for entry in entries if grant_of(state, entry) not in settled]
 
 
-def retention_notes(state: BackendState) -> list[str]:
-    """Describe the roles that were removed from the spec, and that this backend may not revoke."""
-    why = (
-        "stays, because this backend did not assign it. Revoke it with `openstack role remove` or with"
-        " spec.roleOwnership All, or declare it again"
+def retention_note(state: BackendState) -> str:
+    """Describe the roles that were removed from the spec and that this backend may not revoke, or return ""."""
+    entries = [] if claims_all_roles(state) else retained(state)
+    if not entries:
+        return ""
+
+    roles = [f"{entry} (`{grant_of(state, entry).removal_command}`)" for entry in entries]
+    return (
+        "a role stays if this backend did not assign it. Set spec.roleOwnership to All, declare these again, or revoke"
+        f" them: {join_limited(roles, _SHOWN)}"
     )
-    return [] if claims_all_roles(state) else [f"{entry} {why}" for entry in retained(state)]
 
 
 def roles_note(state: BackendState, groups: Iterable[AppliedGroup]) -> str:
@@ -92,8 +96,8 @@ def roles_note(state: BackendState, groups: Iterable[AppliedGroup]) -> str:
 
 
 def no_undeclared_role_remains(state: BackendState) -> RuleResult:
-    if notes := retention_notes(state):
-        return Waiting("RoleRetained", join_limited(notes, 1), after=OBJECT_POLL)
+    if note := retention_note(state):
+        return Waiting("RoleRetained", note, after=OBJECT_POLL)
 
     comparison = state.roles.comparison
     if comparison is None:

@@ -105,6 +105,14 @@ def unassigned(state: BackendState, listed: list[Entry]) -> list[Entry]:
     return [*{entry.key: entry for entry in entries if entry.key not in own_keys}.values()]
 
 
+def kept_by_name(state: BackendState) -> list[Entry]:
+    """Return the assignments that stay only because a declared one with their names cannot be resolved."""
+    unresolved = _unresolved_names(state)
+    resolved = {entry.key for entry in _resolved(state)}
+    entries = (*assigned(state), *_preexisting(state))
+    return [entry for entry in entries if entry.names in unresolved and entry.key not in resolved]
+
+
 def covers_grants(state: BackendState) -> bool:
     """Whether the stored record lists every assignment that is about to be granted."""
     own = {entry.key for entry in assigned(state)}
