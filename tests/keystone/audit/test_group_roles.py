@@ -2,8 +2,8 @@
 
 import pytest
 from tests.keystone.audit.fake_keystone import DEFAULT, ROLES, error, rule
+from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
-from tests.keystone.audit.test_manifests import LDAP, specs
 
 pytestmark = pytest.mark.integration
 

@@ -1,22 +1,12 @@
 """`--out`."""
 
 import pytest
-import yaml
 from tests.keystone.audit.fake_keystone import PASSWORD, rule
+from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
 from tests.real.certificates import Authority
 
 pytestmark = pytest.mark.integration
-
-LDAP = {"url": "ldap://ldap.example.org", "user": "cn=reader,dc=example,dc=org", "suffix": "dc=example,dc=org"}
-
-
-def specs(folder):
-    return {
-        file.stem: [*yaml.safe_load_all(file.read_text())][-1]["spec"]
-        for file in folder.iterdir()
-        if "secrets" not in file.name
-    }
 
 
 def test_manifests_describe_the_cloud(fake, run, tmp_path):

@@ -253,3 +253,23 @@ def test_directory_has_no_mapping_schema():
     backend["spec"]["mappingSchemaVersion"] = "3.0"
 
     assert admit(with_defaults(backend))[0] == "rules"
+
+
+@pytest.mark.parametrize(
+    ("scope", "is_refused"),
+    [
+        ({}, True),
+        ({"domainName": "corp", "system": True}, True),
+        ({"system": True, "inherited": True}, True),
+        ({"domainName": "corp", "inherited": True, "roleDomain": "corp"}, False),
+    ],
+)
+def test_extra_role_needs_one_possible_scope(scope, is_refused):
+    obj = with_defaults(VALID)
+    obj["spec"]["ldap"]["groups"] = {"treeDN": obj["spec"]["ldap"]["suffix"]}
+    obj["spec"]["groups"] = [{"name": "staff", "extraRoleAssignments": [{"role": "member", **scope}]}]
+
+    _, errors, _ = admit(obj)
+
+    paths = [error.message.partition(":")[0] for error in errors]
+    assert paths == (["spec.groups[0].extraRoleAssignments[0]"] if is_refused else [])
