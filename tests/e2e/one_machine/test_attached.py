@@ -116,8 +116,16 @@ async def test_declared_roles_are_granted_and_only_those_are_revoked(attached: C
     assert await has_role("professor")
 
     await declare()
-    await attached.ready(example.BACKEND)
+    await attached.until(BACKEND, example.BACKEND, holds("RolesReady", "False", "RoleRetained"), limit=60)
     assert (await has_role("professor"), await has_role("fry")) == (False, True)
+
+    for ownership, names in (("All", ["ship_crew"]), ("All", []), (None, [])):
+        await declare(*names)
+        await attached.client.patch(BACKEND, attached.key(example.BACKEND), {"spec": {"roleOwnership": ownership}})
+        await attached.ready(example.BACKEND)
+    assert not await has_role("fry")
+
+    await attached.grant("planetexpress", "ship_crew", "member")
     assert await attached.revision() == revision
 
 
