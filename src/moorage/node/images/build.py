@@ -14,7 +14,7 @@ from pathlib import Path
 
 from moorage.core.errors import ExternalError
 from moorage.node.images.recipe import LoadedRecipe, PythonPart
-from moorage.node.images.sources import debian_sources
+from moorage.node.images.sources import debian_sources, host_apt_options
 
 Progress = Callable[[str], None]
 
@@ -73,6 +73,7 @@ class Build:
             "--variant=essential",
             f"--include={','.join(self.recipe.file.packages)}",
             *(f"--dpkgopt=path-exclude=/usr/share/{part}/*" for part in ("man", "doc", "locale")),
+            *(f"--aptopt={option}" for option in await host_apt_options()),
             self.recipe.file.suite,
             str(target),
             str(sources),

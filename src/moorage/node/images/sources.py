@@ -16,6 +16,7 @@ SECURITY_MIRROR = "MOORAGE_DEBIAN_SECURITY_MIRROR"
 DEFAULT_MIRROR = "http://deb.debian.org/debian"
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 _POCKETS = ("", "-updates", "-security")
+_DATE_CHECKS = ("Acquire::Check-Date", "Acquire::Check-Valid-Until")
 _URL = re.compile(r"https?://[^\s@#/][^\s@#]*")
 
 
@@ -83,13 +84,22 @@ def _mirror(environment: Mapping[str, str], name: str) -> str:
     return url.rstrip("/")
 
 
+async def host_apt_options() -> list[str]:
+    """Return the host's own settings for apt's date checks, which a snapshot mirror needs, as lines of apt.conf."""
+    return await _ask_apt("apt-config", "dump", *_DATE_CHECKS)
+
+
 async def _host_sources() -> list[AptSource]:
     fields = "$(REPO_URI) $(RELEASE) $(COMPONENT)"
-    command = ("apt-get", "indextargets", "--format", fields, "Created-By: Packages", "Origin: Debian")
+    lines = await _ask_apt("apt-get", "indextargets", "--format", fields, "Created-By: Packages", "Origin: Debian")
+    return [AptSource(*line.rsplit(" ", 2)) for line in lines]
+
+
+async def _ask_apt(program: str, *arguments: str) -> list[str]:
     try:
-        process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE)
+        process = await asyncio.create_subprocess_exec(program, *arguments, stdout=asyncio.subprocess.PIPE)
     except (FileNotFoundError, PermissionError):  # the latter if PATH has a private folder
-        raise ExternalError("apt-get", "is not installed (builds images)", "Use a Debian virtual machine") from None
+        raise ExternalError(program, "is not installed (builds images)", "Use a Debian virtual machine") from None
 
     output, _ = await process.communicate()
-    return [AptSource(*line.rsplit(" ", 2)) for line in output.decode().splitlines()]
+    return output.decode().splitlines()
