@@ -5,12 +5,13 @@ A failed start raises `NotReady` with the end of the log. Only processes started
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.core.errors import ExternalError
@@ -32,11 +33,12 @@ class Process:
     log: Path
     stop_signal: int = signal.SIGTERM
     stop_limit: float = 20.0
-    _ended: bool = field(default=False, init=False)
+    inner_pid: int | None = None
+    """The server, if the child is a wrapper that exits with it."""
 
     @property
     def pid(self) -> int:
-        return self.child.pid
+        return self.inner_pid or self.child.pid
 
     def tail(self, lines: int = 25) -> str:
         """The last lines of the log."""
@@ -54,14 +56,19 @@ class Process:
                 raise NotReady(f"{self.name} is not ready after {limit:.0f} s\n{self.tail()}") from None
             raise NotReady(f"{self.name} ended with {code}\n{self.tail()}")
 
+    def send_signal(self, number: int) -> None:
+        if self.child.poll() is None:
+            with suppress(ProcessLookupError):  # only the wrapper is left
+                os.kill(self.pid, number)
+
     def stop(self) -> int:
         """Stop the child and return its exit code (negative for a signal)."""
         if self.child.poll() is None:
-            self.child.send_signal(self.stop_signal)
+            self.send_signal(self.stop_signal)
             try:
                 self.child.wait(timeout=self.stop_limit)
             except subprocess.TimeoutExpired:
-                self.child.kill()
+                self.send_signal(signal.SIGKILL)
         return self.child.wait()
 
 
