@@ -112,8 +112,8 @@ cluster: .venv/.ready  ## test the images and the chart on a real kubelet (needs
 	@$(APT) mmdebstrap slapd $(if $(LDAP),,$(CEPH) $(JAVA) mariadb-server jq)
 	@tools/cluster/run.sh $(TESTS)
 
-images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE)
-	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
+images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE, CEPH_SOURCES=FILE)
+	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --ceph-sources="$(CEPH_SOURCES)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
 
 soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-end tests
 	@$(APT) $(PODS) slapd mariadb-server apache2-bin $(CEPH) $(JAVA)

@@ -14,6 +14,7 @@ import sys
 import tempfile
 import time
 import tomllib
+from base64 import b64encode
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -26,6 +27,9 @@ RECIPES = {
     "keystone-federation-proxy": "src/moorage/keystone/service/sidecar",
     "mariadb": "src/moorage/app/images/mariadb",
     "rabbitmq": "src/moorage/app/images/rabbitmq",
+    "cinder-ceph20": "src/moorage/app/images/cinder-ceph20",
+    "mariadb-11.8": "src/moorage/app/images/mariadb-11.8",
+    "rabbitmq-4.0": "src/moorage/app/images/rabbitmq-4.0",
 }
 """The directory of each image.toml, by the name of its folder in deploy/images."""
 
@@ -35,6 +39,12 @@ class Image:
     reference: str
     containerfile: Path
     context: Path
+    suite: str = "trixie"
+    tag_needs_suite: bool = False
+
+    @property
+    def builds_on_debian_12(self) -> bool:
+        return self.suite == "bookworm" or not self.tag_needs_suite
 
 
 def images(root: Path = ROOT) -> dict[str, Image]:
@@ -46,9 +56,13 @@ def images(root: Path = ROOT) -> dict[str, Image]:
     )
     for name, folder in RECIPES.items():
         recipe = tomllib.loads((root / folder / "image.toml").read_text())
+        if "extends" in recipe:
+            recipe = tomllib.loads((root / folder / recipe["extends"] / "image.toml").read_text()) | recipe
+
         containerfile = root / "deploy/images" / name / "Containerfile"
         context = root if "source" in recipe.get("python", {}) else root / folder
-        found[name] = Image(f"{recipe['name']}:{recipe['tag']}", containerfile, context)
+        reference = f"{recipe['name']}:{recipe['tag']}"
+        found[name] = Image(reference, containerfile, context, recipe["suite"], recipe.get("tag_needs_suite", False))
     return found
 
 
@@ -60,15 +74,23 @@ class Builder:
     registry: str
     base: str = ""
     flags: tuple[str, ...] = ()
+    ceph_sources: bytes = b""
 
     def tag(self, image: Image) -> str:
         return f"{self.registry}/{image.reference}"
 
     def build(self, image: Image) -> None:
-        base = ["--build-arg", f"BASE={self.base}"] if self.base else []
+        sources = self.ceph_sources if image.containerfile.parent.name == "cinder" else b""
+        values = {
+            "BASE": self.base.replace("{suite}", image.suite),
+            "APT_OPTIONS": host_apt_options(),
+            "APT_SOURCES": b64encode(sources).decode(),
+        }
+        arguments = [word for name, value in values.items() if value for word in ("--build-arg", f"{name}={value}")]
+
         layers = ["--layers"] if self.engine == "buildah" else []
         with tempfile.TemporaryDirectory() as scratch:
-            options = [*layers, *base, *self._trust(Path(scratch)), *self.flags]
+            options = [*layers, *arguments, *self._trust(Path(scratch)), *self.flags]
             self.run(
                 "build", *options, "--file", str(image.containerfile), "--tag", self.tag(image), str(image.context)
             )
@@ -87,6 +109,15 @@ class Builder:
             return []
         (scratch / "pip.conf").write_text("[global]\ncert = /run/build-ca.crt\n")
         return ["--volume", f"{bundle}:/run/build-ca.crt:ro", "--volume", f"{scratch}/pip.conf:/etc/pip.conf:ro"]
+
+
+def host_apt_options() -> str:
+    """Return the host's own settings for apt's date checks, which a snapshot mirror needs."""
+    if not shutil.which("apt-config"):
+        return ""
+
+    command = ["apt-config", "dump", "--format=-o%f=%v ", "Acquire::Check-Date", "Acquire::Check-Valid-Until"]
+    return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE).stdout.strip()
 
 
 def build_all(builder: Builder, selected: list[Image], *, push: bool = False) -> None:
@@ -115,7 +146,8 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="IMAGE", help=f"default: all ({', '.join(known)})")
     parser.add_argument("--engine", default="", help=f"default: the first installed of {', '.join(ENGINES)}")
     parser.add_argument("--registry", default="", help="prefix of the image names; default: localhost")
-    parser.add_argument("--base", default="", help="a Debian 12 image; default: debian:bookworm-slim")
+    parser.add_argument("--base", default="", help="a Debian image; default: debian:{suite}-slim")
+    parser.add_argument("--ceph-sources", default="", help="a deb822 file with apt sources for the image cinder")
     parser.add_argument("--flags", default="", help="further options for the engine's build command")
     parser.add_argument("--push", action="store_true")
     options = parser.parse_args()
@@ -127,11 +159,20 @@ def main() -> int:
     engine = next(filter(shutil.which, candidates), None)
     if engine is None:
         parser.error(f"ENGINE: {', '.join(candidates)} not found on PATH. On Debian, run: apt-get install buildah")
-    builder = Builder(
-        engine, options.registry.rstrip("/") or "localhost", options.base, tuple(shlex.split(options.flags))
-    )
     try:
-        build_all(builder, [known[name] for name in options.names or known], push=options.push)
+        ceph_sources = Path(options.ceph_sources).read_bytes() if options.ceph_sources else b""
+    except OSError as error:
+        parser.error(f"CEPH_SOURCES: {error.strerror}. Name a file of apt sources in the deb822 format")
+
+    names = options.names or list(known)
+    if options.base and "{suite}" not in options.base and not options.names:
+        names = [name for name in names if known[name].builds_on_debian_12]
+        print(f"BASE has no {{suite}}, so it must be Debian 12. Skipping {', '.join(sorted(known.keys() - names))}")
+
+    registry = options.registry.rstrip("/") or "localhost"
+    builder = Builder(engine, registry, options.base, tuple(shlex.split(options.flags)), ceph_sources)
+    try:
+        build_all(builder, [known[name] for name in names], push=options.push)
     except subprocess.CalledProcessError as error:
         print(explain(error), file=sys.stderr)
         return 1

@@ -39,7 +39,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: mariadb
-          image: moorage/mariadb:10.11
+          image: moorage/mariadb:11.8
           env:
             - name: POD_IP
               valueFrom:

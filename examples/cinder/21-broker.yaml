@@ -28,7 +28,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: rabbitmq
-          image: moorage/rabbitmq:3.10
+          image: moorage/rabbitmq:4.0
           env:
             - name: POD_IP
               valueFrom:

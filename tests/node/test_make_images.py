@@ -42,8 +42,8 @@ def test_every_containerfile_is_built_in_a_context_that_has_its_files(tmp_path, 
 
 def test_the_docs_and_examples_name_only_tags_that_are_built(tmp_path):
     _, calls = run_tool(tmp_path, "docker")
-    built = dict(call[-2].removeprefix("localhost/").split(":") for call in calls)
-    reference = re.compile(r"""(moorage/[a-z-]+)(?::|,?\s+tag: )["']?([0-9][\w.]*\w|[0-9])""")
+    built = {tuple(call[-2].removeprefix("localhost/").split(":")) for call in calls}
+    reference = re.compile(r"""(moorage/[a-z-]+)(?::|,?\s+tag: )["']?([0-9][\w.-]*\w|[0-9])""")
 
     named = {
         (name, tag, file.name)
@@ -52,9 +52,9 @@ def test_the_docs_and_examples_name_only_tags_that_are_built(tmp_path):
         for name, tag in reference.findall(file.read_text())
     }
 
-    assert {name for name, _, _ in named} == set(built) - {"moorage"}
-    assert [item for item in named if built[item[0]] != item[1]] == []
-    assert f"`moorage:{built['moorage']}`" in (ROOT / "docs/guides/kubernetes.md").read_text()
+    assert [item for item in named if item[:2] not in built] == []
+    assert {name for name, _ in built - {item[:2] for item in named}} == {"moorage"}
+    assert f"`moorage:{dict(built)['moorage']}`" in (ROOT / "docs/guides/kubernetes.md").read_text()
 
 
 @pytest.mark.parametrize(

@@ -248,7 +248,7 @@ class ExistingCloud:
         (self.etc / "keystone.conf").write_text(conf + cache)
 
     def _keystone_sandbox(self) -> list[str]:
-        image = keystone.image()
+        image = keystone.image(self.packages)
         sandbox = keystone.sandbox(image, self.folder, self.packages)
         if self.packages:  # the older releases' lock files have no database or cache driver, so lend the image's
             for driver in ("pymysql", "pymemcache"):

@@ -36,7 +36,7 @@ PASSWORD = "admin-password"
 URL = "http://keystone.example.test/v3"
 """The endpoint in the cached database, which each copy replaces."""
 RECIPE = Path(moorage.keystone.service.__file__).with_name("image")
-PACKAGES = "/usr/local/lib/python3.11/dist-packages"
+PACKAGES = "/usr/local/lib/python3/dist-packages"
 APPLICATION = "keystone.wsgi.api:application"
 OLDER_APPLICATION = "keystone.server.wsgi:initialize_public_application()"
 
@@ -87,9 +87,10 @@ class Keystone:
         self.process.wait_until(lambda: not before & set(children(master)) and _responds(self.url), limit=120)
 
 
-def image() -> RootFs:
-    """The root filesystem of the local Keystone image, built now if need be."""
-    store = ImageStore((Recipe(("moorage/keystone",), RECIPE),), default_cache(), report_progress=print)
+def image(packages: Path | None = None) -> RootFs:
+    """The root filesystem of Keystone's image, or the one for an older release's `packages`. It is built on first use."""
+    recipe = Path(__file__).with_name("older_keystone") if packages else RECIPE
+    store = ImageStore((Recipe(("moorage/keystone",), recipe),), default_cache(), report_progress=print)
     with ThreadPoolExecutor(1) as executor:  # a test's own loop may be running here
         return executor.submit(asyncio.run, store.prepare("moorage/keystone")).result()
 
@@ -173,7 +174,7 @@ def keystone(
     directory with another release of Keystone and its dependencies.
     """
     folder.mkdir(parents=True, exist_ok=True)
-    root, port = image(), free_port()
+    root, port = image(packages), free_port()
     url = f"http://127.0.0.1:{port}/v3"
     bwrap = sandbox(root, folder, packages)
     prepare(folder, conf)
@@ -197,4 +198,4 @@ def keystone(
 
 def manage(real: Keystone, *words: str) -> list[str]:
     """The command line of `keystone-manage` beside the server, on its files and database."""
-    return [*sandbox(image(), real.folder, real.packages), "keystone-manage", *words]
+    return [*sandbox(image(real.packages), real.folder, real.packages), "keystone-manage", *words]

@@ -19,28 +19,30 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from images import ROOT, Builder, Image, explain, images
 
-from moorage.node.images.sources import debian_sources
+from moorage.node.images.sources import debian_sources, host_apt_options
 
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
-BASE = "localhost/moorage-test/debian:bookworm"
+BASE = "localhost/moorage-test/debian:{suite}"
 RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd")
 
 
-def build_base(builder: Builder) -> None:
-    """Bootstrap a stand-in for debian:bookworm-slim from the machine's Debian mirror."""
-    if BASE in builder.run("images", "--format", "{{.Name}}:{{.Tag}}").split():
+def build_base(builder: Builder, suite: str) -> None:
+    """Bootstrap a stand-in for debian:SUITE-slim from the machine's Debian mirror."""
+    base = BASE.format(suite=suite)
+    if base in builder.run("images", "--format", "{{.Name}}:{{.Tag}}").split():
         return
-    print(f"building {BASE}", flush=True)
+    print(f"building {base}", flush=True)
     with tempfile.TemporaryDirectory(dir=HOME) as scratch:
         sources, root = Path(scratch, "sources.list"), Path(scratch, "root.tar")
-        sources.write_text(asyncio.run(debian_sources("bookworm")))
+        sources.write_text(asyncio.run(debian_sources(suite)))
         options = ["force-unsafe-io", "path-exclude=/usr/share/doc/*", "path-exclude=/usr/share/locale/*"]
         command = ["mmdebstrap", "--variant=minbase", *(f"--dpkgopt={option}" for option in options)]
-        command += ["bookworm", str(root), str(sources)]
+        command += [f"--aptopt={option}" for option in asyncio.run(host_apt_options())]
+        command += [suite, str(root), str(sources)]
         subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-        from_scratch(builder, BASE, root, "/", "--env", path)
+        from_scratch(builder, base, root, "/", "--env", path)
 
 
 def from_scratch(builder: Builder, tag: str, source: Path, target: str, *config: str) -> None:
@@ -77,8 +79,10 @@ def export(builder: Builder, tag: str) -> Path:
 def main() -> None:
     flags = os.environ.get("BUILD_FLAGS", "")
     builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()))
-    build_base(builder)
     names = ["moorage", "keystone"] if os.environ.get("LDAP") else list(images())
+    for suite in sorted({images()[name].suite for name in names}):
+        build_base(builder, suite)
+
     make = ["make", "--no-print-directory", "-C", str(ROOT), "images", "ENGINE=buildah", f"IMAGES={' '.join(names)}"]
     subprocess.run([*make, f"REGISTRY={REGISTRY}", f"BASE={BASE}", f"BUILD_FLAGS={flags}"], check=True)
 

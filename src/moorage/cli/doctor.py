@@ -20,7 +20,7 @@ def command(demo: str | None, installation: bool, kubeconfig: str | None, contex
     """Check this machine's prerequisites, or an installation.
 
     Checks what `moorage up` or a demo needs, and prints the command that installs the missing packages. Exits with
-    status 1 if anything is missing.
+    status 1 if anything is missing. It also shows the age of each built-in image.
 
     With --installation, it checks the API server, the CRDs, the operator and its webhook instead, on a cluster or one
     machine. This needs an administrator's kubeconfig, and changes nothing.
@@ -28,7 +28,13 @@ def command(demo: str | None, installation: bool, kubeconfig: str | None, contex
     Example:  moorage doctor cinder
     """
     from moorage.app.installation import check_installation
-    from moorage.app.machine.prerequisites import check_demo, check_machine, describe_missing, install_command
+    from moorage.app.machine.prerequisites import (
+        check_demo,
+        check_machine,
+        describe_missing,
+        image_ages,
+        install_command,
+    )
     from moorage.cli.output import print_json, print_table
 
     if installation or kubeconfig or context:
@@ -38,7 +44,7 @@ def command(demo: str | None, installation: bool, kubeconfig: str | None, contex
         ready = "Moorage is installed and running."
         heading = "Failed"
     else:
-        checks = check_demo(demo) if demo else check_machine()
+        checks = check_demo(demo) if demo else [*check_machine(), *image_ages()]
         ready = f"Ready for `moorage {f'demo {demo}' if demo else 'up'}`."
         heading = "Missing"
 

@@ -66,6 +66,7 @@ from moorage.core.errors import InputError
 @click.option(
     "--print-unit", is_flag=True, help="Print a systemd unit with the given and remembered options, and exit."
 )
+@click.option("--refresh-images", is_flag=True, help="Rebuild the cached images with current packages, and exit.")
 def command(
     data: str,
     forget: tuple[str, ...],
@@ -74,6 +75,7 @@ def command(
     exact: bool | None,
     detach: bool,
     print_unit: bool,
+    refresh_images: bool = False,
     **values: Any,
 ) -> None:
     """Run everything on one machine, without Kubernetes.
@@ -88,9 +90,12 @@ def command(
 
     Example:  moorage up --data /var/lib/moorage
     """
+    import asyncio
+
+    from moorage.app.machine.cached_images import refresh
     from moorage.app.machine.detach import start_detached
     from moorage.app.machine.prerequisites import warn_about_machine
-    from moorage.app.machine.run import run_machine
+    from moorage.app.machine.run import IMAGES, run_machine
     from moorage.app.machine.systemd import COMMAND, is_started_by_unit, unit
     from moorage.cli.up_options import for_older_unit, given_options, options_to_print, with_remembered
 
@@ -109,7 +114,12 @@ def command(
     argv = [*COMMAND, f"--data={folder}"]
     replaced = set(NAMES) if exact else {*given, *forgotten}
 
-    if print_unit:
+    if refresh_images:
+        if print_unit or detach:
+            raise InputError("--refresh-images", "starts no machine and prints no unit", "Run it as a separate command")
+        extra = with_remembered(folder, given, replaced).images
+        asyncio.run(refresh((*extra, *IMAGES), click.echo))
+    elif print_unit:
         argv += ["--exact", *as_arguments(options_to_print(folder, given, replaced))]
         click.echo(unit(argv, getpass.getuser()), nl=False)
     elif detach:

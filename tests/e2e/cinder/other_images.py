@@ -26,13 +26,14 @@ _PREVIOUS_WHEEL = (
 
 def _install_previous(root):
     """The libraries stay. Cinder 28 needs further ones only for backups to S3 and Google Cloud."""
-    site = root / "usr/local/lib/python3.11/dist-packages"
+    site = root / "usr/local/lib/python3/dist-packages"
     for folder in (site / "cinder", site / f"cinder-{CURRENT}.dist-info", site / "etc/cinder"):
         shutil.rmtree(folder)
 
     install = [find_uv_bin(), "pip", "install", "--target", site, "--python", sys.executable, "--no-config"]
     subprocess.run([*install, "--no-deps", "--require-hashes", "-r", "-"], input=_PREVIOUS_WHEEL, text=True, check=True)
-    subprocess.run([sys.executable, "-m", "compileall", "-q", "-x", "/tests/", site / "cinder"], check=True)
+    python = ["bwrap", "--bind", root, "/", "--chdir", "/", "/usr/bin/python3"]
+    subprocess.run([*python, "-m", "compileall", "-q", "-x", "/tests/", site.relative_to(root) / "cinder"], check=True)
 
 
 def _remove_ceph(root):

@@ -61,7 +61,7 @@ def test_exit_code(directory, tmp_path, release, options, groups, code):
     (tmp_path / "state/ca.pem").write_bytes(directory.authority.pem)
 
     packages = RELEASES[0].keystone_packages() if release == 25 else None
-    command = [*sandbox(image(), tmp_path, packages), *script("try_directory.py")]
+    command = [*sandbox(image(packages), tmp_path, packages), *script("try_directory.py")]
     result = subprocess.run(command, capture_output=True, text=True, timeout=40, check=False)
 
     assert result.returncode == code, result.stderr

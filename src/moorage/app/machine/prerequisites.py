@@ -15,16 +15,18 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
 
+from moorage.app.machine.cached_images import image_age
 from moorage.app.machine.run import IMAGES
+from moorage.core.durations import format_age
 from moorage.core.errors import ExternalError, MoorageError
 from moorage.linux import check_calls
 from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.sources import MissingKeyring, debian_sources
-from moorage.node.images.store import default_cache
+from moorage.node.images.store import default_cache, find_recipe
 
 DEMO_IMAGES = {
     "ldap": ("moorage/keystone",),
-    "cinder": ("moorage/keystone", "moorage/cinder", "moorage/mariadb", "moorage/rabbitmq"),
+    "cinder": ("moorage/keystone", "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0"),
     "delegation": ("moorage/keystone",),
 }
 _DEMO_PROGRAMS = {
@@ -41,6 +43,7 @@ _GIB = 2**30
 _IMAGE_SPACE = _GIB
 """The largest image takes about 0.7 GiB, and more while it is built."""
 _NOBODY = 65534
+_OLD_IMAGE = 30 * 24 * 3600
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +63,14 @@ def check_machine(data: Path | None = None) -> list[Check]:
     return _checks(missing, {}, min(len(missing), 1), data or Path.home(), _GIB // 4)
 
 
+def image_ages() -> Iterator[Check]:
+    """An old image still works, so these checks always pass."""
+    for recipe in (load(offered.folder) for offered in IMAGES):
+        if (age := image_age(recipe)) is not None:
+            advice = "; for security updates, run `moorage up --refresh-images`" if age > _OLD_IMAGE else ""
+            yield Check(recipe.reference, True, f"built {format_age(age)} ago from Debian {recipe.file.suite}{advice}")
+
+
 def check_demo(demo: str) -> list[Check]:
     missing, data_space = unbuilt(DEMO_IMAGES[demo]), _GIB if demo == "cinder" else _GIB // 4
     return _checks(missing, _DEMO_PROGRAMS.get(demo, {}), len(missing), Path(tempfile.gettempdir()), data_space)
@@ -67,7 +78,7 @@ def check_demo(demo: str) -> list[Check]:
 
 def unbuilt(names: Sequence[str]) -> list[LoadedRecipe]:
     """The recipes of these images that are not in the cache."""
-    recipes = [load(recipe.folder) for recipe in IMAGES if set(recipe.names) & set(names)]
+    recipes = [recipe for name in dict.fromkeys(names) if (recipe := find_recipe(IMAGES, name))]
     return [recipe for recipe in recipes if not os.path.isdir(default_cache() / recipe.folder_name / "root")]
 
 

@@ -57,6 +57,10 @@ IMAGES = (
     Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq"),
     Recipe(("moorage/keystone",), _SERVICE / "image"),
     Recipe(("moorage/keystone-federation-proxy",), _SERVICE / "sidecar"),
+    # A reference without a tag gets the first recipe of its name, so further tags come last.
+    Recipe(("moorage/cinder",), _IMAGES / "cinder-ceph20"),
+    Recipe(("moorage/mariadb",), _IMAGES / "mariadb-11.8"),
+    Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq-4.0"),
 )
 _RESUME_TIMEOUT = 120.0
 

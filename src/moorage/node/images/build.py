@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.core.errors import ExternalError
-from moorage.node.images.recipe import LoadedRecipe, PythonPart
+from moorage.node.images.recipe import PYTHON_LINK, LoadedRecipe, PythonPart
 from moorage.node.images.sources import debian_sources, host_apt_options
 
 Progress = Callable[[str], None]
@@ -52,6 +52,8 @@ class Build:
             await self._stage("python", self._python)
             await self._stage("compile", self._compile)
         await self._stage("finish", self._finish)
+        if self.recipe.file.check:
+            await self._stage("check", self._check)
 
     async def _stage(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
         marker = self.work / f"done-{name}"
@@ -78,6 +80,11 @@ class Build:
             str(target),
             str(sources),
         ]
+        if self.recipe.file.apt_sources:
+            extra = self.work / "extra.sources"
+            extra.write_text(self.recipe.file.apt_sources)
+            command.append(str(extra))
+
         await self._tool_run(command)
         if not as_root:
             self.root.mkdir()
@@ -90,13 +97,14 @@ class Build:
 
     async def _python(self) -> None:
         part = _python_part(self.recipe)
+        version = part.version or self._link_python()
         target = self.root / part.target.lstrip("/")
         target.mkdir(parents=True, exist_ok=True)
         requirements = self.work / "requirements.txt"
         requirements.write_text(self.recipe.requirements)
         command = [
             _uv(), "pip", "install", "--target", str(target), "--python", sys.executable,
-            "--python-version", part.version,
+            "--python-version", version,
             "--only-binary", ":all:", "--require-hashes", "--no-deps", "--no-config", "-r", str(requirements),
         ]  # fmt: skip
         await self._tool_run(command)
@@ -105,15 +113,34 @@ class Build:
         for script in sorted((target / "bin").iterdir()) if (target / "bin").is_dir() else ():
             _place_script(script, scripts / script.name)
 
+    def _link_python(self) -> str:
+        """Create PYTHON_LINK, and return the version of the image's Python."""
+        interpreter = self.root / "usr/bin/python3"
+        if not interpreter.is_symlink():
+            raise ImageBuildError(f"image {self.recipe.reference}", "has no Python", "Add python3 to packages")
+
+        name = interpreter.readlink().name
+        link = self.root / PYTHON_LINK.lstrip("/")
+        link.with_name(name).mkdir(parents=True, exist_ok=True)
+        link.unlink(missing_ok=True)
+        link.symlink_to(name)
+        return name.removeprefix("python")
+
     async def _compile(self) -> None:
-        part = _python_part(self.recipe)
-        command = [
+        target = _python_part(self.recipe).target
+        command = ["/usr/bin/python3", "-m", "compileall", "-q", "-j", str(os.cpu_count() or 1), target]
+        await self._tool_run(self._inside(command), quiet=True, accept=(0, 1))
+
+    async def _check(self) -> None:
+        await self._tool_run(self._inside(self.recipe.file.check), quiet=True)
+
+    def _inside(self, command: Sequence[str]) -> list[str]:
+        return [
             _tool("bwrap", "apt-get install bubblewrap"), "--bind", str(self.root), "/",
-            "--proc", "/proc", "--dev", "/dev",
+            "--proc", "/proc", "--dev", "/dev", "--chdir", "/", "--clearenv",
             "--tmpfs", "/tmp", "--unshare-pid", "--die-with-parent", "--",  # noqa: S108 - of the sandbox
-            "/usr/bin/python3", "-m", "compileall", "-q", "-j", str(os.cpu_count() or 1), part.target,
+            *command,
         ]  # fmt: skip
-        await self._tool_run(command, quiet=True, accept=(0, 1))
 
     async def _finish(self) -> None:
         spec = self.recipe.file

@@ -23,6 +23,15 @@ from moorage.files import MEDIUM_FILE, FileTooLarge, read_failure, read_limited_
 _BUILDER_VERSION = 1
 """Part of every digest. Increment it when the same recipe would build a different tree."""
 
+_LATER_FIELDS = {"apt_sources", "check"}
+"""Left out of a digest while they are unset, so that the cached images of earlier releases stay in use."""
+
+_BUILT_IN = "moorage:"
+_PACKAGE = Path(__file__).parents[2]
+_MAX_DEPTH = 8
+
+PYTHON_LINK = "/usr/local/lib/python3"
+"""A link to the folder of the image's own Python version, in an image whose recipe names no version."""
 
 _SHAPES = {
     "name": re.compile(r"[a-z0-9]+([._:/-][a-z0-9]+)*"),
@@ -47,7 +56,7 @@ class SourcePart(_Part):
 class PythonPart(_Part):
     """Hash-pinned wheels to install into `target`, with their scripts in `scripts`."""
 
-    version: str
+    version: str = ""
     requirements: str
     target: str
     scripts: str = "/usr/local/bin"
@@ -70,6 +79,10 @@ class RecipeFile(_Part):
     tag: str
     kind: Literal["debian", "host"] = "debian"
     suite: str = "bookworm"
+    tag_needs_suite: bool = Field(False, exclude=True)
+    """The tag names the version of a package, so a Containerfile refuses a base image of another suite."""
+    apt_sources: str = ""
+    """Further sources of packages in the deb822 format, each with its key inline."""
     packages: tuple[str, ...] = ()
     python: PythonPart | None = None
     user: str = "root"
@@ -79,6 +92,8 @@ class RecipeFile(_Part):
     environment: dict[str, str] = Field(default_factory=dict)
     files: dict[str, str] = Field(default_factory=dict)
     directories: tuple[str, ...] = ()
+    check: tuple[str, ...] = ()
+    """A command that must succeed in the finished image."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +122,8 @@ def load(folder: Path) -> LoadedRecipe:
     """Load `folder/image.toml`. Raises InputError if it is missing or invalid."""
     path = folder / "image.toml"
     try:
-        parsed = RecipeFile.model_validate(tomllib.loads(_read(path)))
+        fields, folder = _read_fields(folder)
+        parsed = RecipeFile.model_validate(fields)
         requirements = _read(folder / parsed.python.requirements) if parsed.python else ""
         sources = _read_sources(folder, parsed.python)
     except OSError as error:
@@ -120,6 +136,23 @@ def load(folder: Path) -> LoadedRecipe:
         if not shape.fullmatch(getattr(parsed, name)):
             raise InputError(str(path), f"{name}: does not match {shape.pattern}")
     return LoadedRecipe(parsed, folder, _digest(parsed, requirements, sources), requirements, sources)
+
+
+def _read_fields(folder: Path, depth: int = 0) -> tuple[dict[str, Any], Path]:
+    """Return a recipe's fields over those of the recipe that it extends, and the folder that its paths start from."""
+    path = folder / "image.toml"
+    fields = tomllib.loads(_read(path))
+    parent = fields.pop("extends", None)
+    if parent is None:
+        return fields, folder
+
+    if not isinstance(parent, str) or depth == _MAX_DEPTH:
+        rule = f"extends: must be the folder of another recipe, at most {_MAX_DEPTH} levels deep"
+        raise InputError(str(path), rule, f'Write it like "../base" or "{_BUILT_IN}cinder/image"')
+
+    start = _PACKAGE if parent.startswith(_BUILT_IN) else folder
+    inherited, parent_folder = _read_fields(start / parent.removeprefix(_BUILT_IN), depth + 1)
+    return inherited | fields, folder if "python" in fields else parent_folder
 
 
 def _read(path: Path) -> str:
@@ -150,7 +183,7 @@ def _digest(parsed: RecipeFile, requirements: str, sources: Mapping[str, str]) -
     facts: Mapping[str, Any] = {
         "builder": _BUILDER_VERSION,
         "machine": platform.machine(),
-        "recipe": parsed.model_dump(mode="json"),
+        "recipe": parsed.model_dump(mode="json", exclude=_LATER_FIELDS - parsed.model_fields_set),
         "requirements": requirements,
         **sources,
     }

@@ -6,7 +6,9 @@ import asyncio
 import fcntl
 import os
 import shutil
+import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -50,6 +52,15 @@ class Recipe:
         return False
 
 
+def find_recipe(recipes: Sequence[Recipe], reference: str) -> LoadedRecipe | None:
+    """Load the first of `recipes` that provides an image."""
+    for offered in recipes:
+        recipe = load(offered.folder)
+        if offered.serves(reference, recipe):
+            return recipe
+    return None
+
+
 def split_reference(reference: str) -> tuple[str, str]:
     """Repository and tag (or digest) of an image reference; the tag is empty where there is none."""
     repository, at, digest = reference.partition("@")
@@ -91,7 +102,7 @@ class ImageStore:
     def lookup(self, reference: str, policy: str = "IfNotPresent") -> Found | Pending:
         """Look up an image, and start building it if necessary."""
         try:
-            recipe = self._recipe(reference)
+            recipe = find_recipe(self.recipes, reference)
         except InputError as error:
             return Pending("ImageNotFound", f"the recipe of {reference} cannot be used: {error}")
         if recipe is None:
@@ -105,11 +116,15 @@ class ImageStore:
 
     async def prepare(self, reference: str) -> RootFs:
         """Return an image, building it first if necessary. Raises InputError or ImageBuildError."""
-        recipe = self._recipe(reference)
+        recipe = find_recipe(self.recipes, reference)
         if recipe is None:
             raise InputError(f"image {reference}", self._unknown(reference))
         await self._build_image(recipe, self.report_progress)
         return finished(recipe, self.cache / recipe.folder_name)
+
+    async def refresh(self, recipe: LoadedRecipe) -> None:
+        """Build an image from today's packages. It replaces the cached one only once it is complete."""
+        await self._build_image(recipe, self.report_progress, again=True)
 
     async def close(self) -> None:
         """Cancel running builds. Completed stages are kept."""
@@ -117,13 +132,6 @@ class ImageStore:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-
-    def _recipe(self, reference: str) -> LoadedRecipe | None:
-        for offered in self.recipes:
-            recipe = load(offered.folder)
-            if offered.serves(reference, recipe):
-                return recipe
-        return None
 
     def _unknown(self, reference: str) -> str:
         known = ", ".join(load(offered.folder).reference for offered in self.recipes) or "none"
@@ -162,21 +170,45 @@ class ImageStore:
             job.task = None
             self.changed()
 
-    async def _build_image(self, recipe: LoadedRecipe, progress: Callable[[str], None]) -> None:
+    async def _build_image(self, recipe: LoadedRecipe, progress: Callable[[str], None], *, again: bool = False) -> None:
         self.cache.mkdir(parents=True, exist_ok=True)
         place = self.cache / recipe.folder_name
         work = self.cache / f"{recipe.folder_name}.partial"
         with (self.cache / f"{recipe.folder_name}.lock").open("a") as lock:
             await _locked(lock.fileno(), lambda: progress(f"{recipe.reference}: another process is building it"))
-            if (place / "root").is_dir():
+            is_built = (place / "root").is_dir()
+            if is_built and not again:
                 return
+
+            if again:  # the stages of an earlier attempt have old packages
+                shutil.rmtree(work, ignore_errors=True)
             await Build(recipe, work, progress).run()
             (work / "sources.list").unlink(missing_ok=True)
-            shutil.rmtree(place, ignore_errors=True)
             await asyncio.to_thread(sync_filesystem, work)  # the rename marks the image as complete
+
+            if is_built:
+                _retire(place)
+            shutil.rmtree(place, ignore_errors=True)
             work.rename(place)
             sync_directory(self.cache)
             progress(f"{recipe.reference}: ready")
+
+
+def _retire(place: Path) -> None:
+    """Move an image aside, where running pods keep using it. Delete its predecessors that no pod uses."""
+    for earlier in place.parent.glob(f"{place.name}.replaced-*"):
+        if not _is_mounted(earlier):
+            shutil.rmtree(earlier, ignore_errors=True)
+
+    place.rename(f"{place}.replaced-{time.time_ns()}")
+
+
+def _is_mounted(folder: Path) -> bool:
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # the process has exited
+            if f"/{folder.name}/root".encode() in (process / "mountinfo").read_bytes():
+                return True
+    return False
 
 
 async def _locked(descriptor: int, waiting: Callable[[], None]) -> None:
