@@ -25,6 +25,7 @@ RECIPES = {
     "cinder": "src/moorage/cinder/image",
     "keystone": "src/moorage/keystone/service/image",
     "keystone-federation-proxy": "src/moorage/keystone/service/sidecar",
+    "haproxy": "src/moorage/app/images/haproxy",
     "mariadb": "src/moorage/app/images/mariadb",
     "rabbitmq": "src/moorage/app/images/rabbitmq",
     "cinder-ceph20": "src/moorage/app/images/cinder-ceph20",

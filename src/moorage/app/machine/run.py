@@ -53,6 +53,7 @@ _SERVICE = Path(keystone.__file__).parent / "service"
 _IMAGES = Path(__file__).parents[1] / "images"
 IMAGES = (
     Recipe(("moorage/cinder",), Path(cinder.__file__).parent / "image"),
+    Recipe(("moorage/haproxy",), _IMAGES / "haproxy"),
     Recipe(("moorage/mariadb",), _IMAGES / "mariadb"),
     Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq"),
     Recipe(("moorage/keystone",), _SERVICE / "image"),

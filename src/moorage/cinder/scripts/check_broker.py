@@ -109,27 +109,43 @@ def tls_options(address: str, ca_file: str) -> dict[str, Any]:
     return options
 
 
-def broker_fault(url: str, conf: Any, ca_file: str) -> str | None:
-    """Return the objection of the first broker that responds, or raise Unreachable or LoginRefused."""
+def broker_fault(url: str, conf: Any, ca_file: str, *, every: bool = False) -> str | None:
+    """Return the objection of the first broker that responds, or raise Unreachable or LoginRefused.
+
+    With `every`, all brokers that respond must pass. Otherwise one with a bad certificate counts as a lost node.
+    """
     brokers, _slash, path = url.removeprefix("rabbit://").partition("/")
-    vhost, problem = unquote(path), ""
+    vhost = unquote(path)
+    problem = tls_fault = ""
+    has_passed = False
+
     for broker in brokers.split(","):
         login, _at, address = broker.rpartition("@")
         user, _colon, password = map(unquote, login.partition(":"))
         tls = tls_options(address, ca_file) if ca_file else False
         try:
             with amqp.Connection(address, user, password, virtual_host=vhost, ssl=tls, connect_timeout=5) as opened:
-                fault = queue_fault(opened, conf)
-                return fault and f"broker {address} {fault}"
+                if not has_passed and (fault := queue_fault(opened, conf)):
+                    return f"broker {address} {fault}"
+            if not every:
+                return None
+            has_passed = True
         except amqp.AccessRefused:
             message = f'broker {address} refuses the login of "{user}"; check the Secret in spec.messaging.secretRef'
             raise LoginRefused(message) from None
         except amqp.NotAllowed:
             return f'broker {address} does not allow "{user}" on virtual host "{vhost}"; check spec.messaging.vhost'
         except ssl.SSLError as error:
-            return f"broker {address}: {error}; check spec.messaging.tls"
+            tls_fault = f"broker {address}: {error}; check spec.messaging.tls"
+            if every and isinstance(error, ssl.SSLCertVerificationError):
+                return tls_fault
         except (OSError, amqp.AMQPError) as error:
             problem = f"broker {address}: {error}"
+
+    if has_passed:
+        return None
+    if tls_fault:
+        return tls_fault
     raise Unreachable(problem)
 
 

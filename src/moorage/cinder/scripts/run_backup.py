@@ -29,6 +29,8 @@ if __name__ == "__main__":
     backup.objects.register_all()
     backup.CONF(sys.argv[1:], project="cinder")
     vars(import_module("cinder.backup.manager"))["open"] = open_without_truncating
+    import_module("broker_guards").guard_broker()
+    import_module("database_guards").guard_database()
     import_module("size_guards").guard_backup_driver()
     sys.argv[0] = "cinder-backup"  # the name in its log
     try:

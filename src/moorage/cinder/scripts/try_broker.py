@@ -25,7 +25,7 @@ def main(extra: dict[str, str]) -> int | str | None:
 
     ca_file = "ca.crt" if Path("ca.crt").exists() else Path("ca-file").read_text()
     try:
-        return broker_fault(Path("url").read_text(), conf, ca_file)
+        return broker_fault(Path("url").read_text(), conf, ca_file, every=True)
     except (LoginRefused, Unreachable) as error:
         print(error, file=sys.stderr)
         return os.EX_NOPERM if isinstance(error, LoginRefused) else os.EX_TEMPFAIL

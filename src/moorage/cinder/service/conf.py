@@ -17,6 +17,8 @@ from . import delegation, queues
 
 Sections = dict[str, dict[str, str]]
 AUTHTOKEN: Final = "keystone_authtoken"
+_HEARTBEAT_SECONDS: Final = "15"
+"""A sender leaves a hanging broker after this time, and a consumer after twice that. Requests time out after 60."""
 
 
 def config_files(
@@ -131,7 +133,7 @@ def _defaults(spec: CinderSpec, queue_type: QueueType) -> Sections:
     login = {"auth_type": "password", "auth_section": "service_user"}
     if spec.region:
         login["region_name"] = spec.region
-    sections = {queues.SECTION: queues.options(queue_type)}
+    sections = {queues.SECTION: {**queues.options(queue_type), "heartbeat_timeout_threshold": _HEARTBEAT_SECONDS}}
     for name, options in (("nova", {**login, "interface": "internal"}), ("glance", login)):
         if not extra.get(name, {}).keys() & {"auth_type", "auth_plugin", "auth_section"}:
             sections[name] = options

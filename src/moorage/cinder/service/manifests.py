@@ -45,6 +45,7 @@ def scheduler(cinder: Cinder, baseline: Baseline) -> JsonObject:
     instance = cinder.instance
     settings = pods.with_defaults(cinder.spec.scheduler.deployment)
     container = pods.rpc_container(instance, baseline, settings, "cinder-scheduler")
+    container["command"][:1] = pods.script("run_scheduler.py")
     template = pods.service_template(instance, baseline, settings, SCHEDULER, container)
     files = filter(None, [pods.CONFIG_FILE, broker_ca_file(cinder.spec.messaging)])
     pods.add_check(template, "broker", pods.script("check_broker.py", *files))

@@ -11,10 +11,12 @@ from moorage.render.bundle import Bundle
 
 FILTER_SCRIPT: Final = "install_filter.py"
 _SCRIPTS: Final = (
+    "broker_guards.py",
     "broker_probe.py",
     "check_broker.py",
     "check_storage.py",
     "clone_guards.py",
+    "database_guards.py",
     "faults.py",
     "keep_services.py",
     "monitor.py",
@@ -32,6 +34,7 @@ _SCRIPTS: Final = (
     "report_facts.py",
     "run_api.py",
     "run_backup.py",
+    "run_scheduler.py",
     "run_volume.py",
     "service_guards.py",
     "size_guards.py",

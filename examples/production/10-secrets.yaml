@@ -1,0 +1,49 @@
+# Also store the CA of the database's and the broker's certificates:
+#   moorage secret create servers-ca -n openstack --from-file ca.crt=ca.crt
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: openstack
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: keystone-admin
+  namespace: openstack
+stringData:
+  password: change-me-please
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: keystone-db
+  namespace: openstack
+stringData:
+  username: keystone
+  password: change-me-keystone-database
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: cinder-db
+  namespace: openstack
+stringData:
+  username: cinder
+  password: change-me-cinder-database
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: cinder-broker
+  namespace: openstack
+stringData:
+  username: cinder
+  password: change-me-broker
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: cinder-service-user
+  namespace: openstack
+stringData:
+  password: change-me-service-user

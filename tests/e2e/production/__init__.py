@@ -1,0 +1,1 @@
+"""The production example on clusters of Galera, RabbitMQ and memcached."""
