@@ -86,3 +86,12 @@ def test_doctor_asks_for_debians_keys_on_another_distribution(tmp_path, monkeypa
     monkeypatch.setattr(sources, "KEYRING", tmp_path / "missing")
     [check] = [check for check in check_demo("ldap") if check.name == "apt sources"]
     assert (check.ok, check.package) == (False, "debian-archive-keyring")
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize("lines", [[], ['Acquire::Check-Valid-Until "false";']])
+async def test_only_the_hosts_own_date_checks_are_relaxed(lines, tmp_path, monkeypatch):
+    others = ['Dir::Etc::Parts "/dev/null";', 'Dir::Etc::Main "/dev/null";', 'APT::Get::AllowUnauthenticated "true";']
+    (tmp_path / "apt.conf").write_text("\n".join([*others, *lines]))
+    monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
+    assert await sources.host_apt_options() == lines

@@ -153,3 +153,22 @@ async def test_cancellation_as_a_tool_exits_is_not_a_build_failure(
     monkeypatch.setattr(asyncio.subprocess.Process, "wait", stopped)
     with pytest.raises(asyncio.CancelledError):
         await Build(load(HOST_IMAGE.folder), tmp_path, print)._tool_run(["true"])
+
+
+def test_recipe_extends_a_built_in_one(tmp_path):
+    (tmp_path / "image.toml").write_text('extends = "moorage:keystone/service/image"\napt_sources = "Types: deb"\n')
+    own, built_in = load(tmp_path), load(KEYSTONE)
+    assert (own.reference, own.requirements) == (built_in.reference, built_in.requirements)
+    assert own.digest != built_in.digest
+
+
+@pytest.mark.parametrize("parent", ['"."', "1"])
+def test_recipe_cannot_extend_itself_or_a_number(tmp_path, parent):
+    (tmp_path / "image.toml").write_text(f"extends = {parent}\n")
+    with pytest.raises(InputError, match="extends"):
+        load(tmp_path)
+
+
+def test_unchanged_recipe_keeps_the_digest_of_earlier_releases(monkeypatch):
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    assert load(HOST_IMAGE.folder).digest == "65fb048175a75bb4"

@@ -76,3 +76,21 @@ def test_an_inline_file_keeps_its_text_without_a_here_document(tmp_path):
     subprocess.run(["sh", "-c", command], check=True, env={"PATH": os.defpath})
 
     assert target.read_text() == text
+
+
+def test_base_is_chosen_by_suite(tmp_path):
+    _, calls = run_tool(tmp_path, "docker", "--base=own:{suite}", "mariadb", "cinder-ceph20", "keystone")
+    assert {call[2] for call in calls} == {"BASE=own:bookworm", "BASE=own:forky", "BASE=own:trixie"}
+
+
+def test_debian_12_base_still_builds_the_released_tags(tmp_path):
+    _, calls = run_tool(tmp_path, "docker", "--base=own:12")
+    tags = {call[-2].removeprefix("localhost/moorage/") for call in calls}
+    assert {"mariadb:10.11", "rabbitmq:3.10", "cinder:29.0.0", "keystone:30.0.0"} <= tags
+    assert not {"mariadb:11.8", "rabbitmq:4.0", "cinder:29.0.0-ceph20"} & tags
+
+
+def test_ceph_sources_reach_only_cinder(tmp_path):
+    (tmp_path / "ceph.sources").write_text("abc")
+    _, calls = run_tool(tmp_path, "docker", f"--ceph-sources={tmp_path}/ceph.sources")
+    assert [call[-2] for call in calls if "APT_SOURCES=YWJj" in call] == ["localhost/moorage/cinder:29.0.0"]

@@ -27,6 +27,7 @@ from moorage.openstack.oslo import (
 from moorage.openstack.types import Logging, Middleware
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
+from .cache import cache_files
 from .catalogue import option_types
 from .edits import identity_edits
 
@@ -72,6 +73,7 @@ def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
         files = {
             "keystone.conf": render_ini(sections(keystone, facts)),
             PASTE_FILE: _paste(spec.middleware or ()),
+            **cache_files(keystone),
         }
         if needs_logging_file(spec.logging):
             files[LOGGING_FILE] = render_ini(logging_sections(_logging(keystone)))

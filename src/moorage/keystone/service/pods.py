@@ -21,6 +21,7 @@ from moorage.openstack.pods import (
     secret_volume,
 )
 
+from .cache import cache_env
 from .conf import CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
 from .domains import CA_BUNDLE_KEY
 
@@ -45,7 +46,7 @@ def api_template(keystone: Keystone, mounts: Mounts, connection: str) -> JsonObj
     """Build the API template. Key Secrets have fixed names, so a rotation does not restart the pods."""
     instance = keystone.instance
     spec = keystone.spec
-    container = api_container(instance, spec.pods, spec.uwsgi, _ldap_ca_env(mounts))
+    container = api_container(instance, spec.pods, spec.uwsgi, [*_ldap_ca_env(mounts), *cache_env(keystone)])
     return deployment_template(instance, spec.pods, container, _volumes(keystone, mounts), connection=connection)
 
 

@@ -1,0 +1,148 @@
+"""Keep each cache entry on up to three memcached servers, and believe it only if a majority has the same version.
+
+Keystone revokes a token or role by deleting or replacing cache entries. A server that misses such a write returns
+with the old entry, which any client that merely skips lost servers would believe. Here, the servers of a write and
+those of a read always overlap, so the old entry counts as a miss.
+
+Importing this file replaces the backend `dogpile.cache.pymemcache`, and keeps its options. An entry's first server is
+the one that the stock backend uses, so both see each other's writes during a rollout.
+"""
+
+# mypy: disable-error-code="import-not-found,import-untyped,misc"
+
+from __future__ import annotations
+
+import logging
+import math
+import time
+from collections.abc import Callable, Iterable, Mapping
+from functools import lru_cache
+from typing import Any
+
+from dogpile.cache import register_backend
+from dogpile.cache.api import NO_VALUE
+from dogpile.cache.backends.memcached import PyMemcacheBackend
+from pymemcache.client.rendezvous import RendezvousHash
+from pymemcache.exceptions import MemcacheServerError, MemcacheUnexpectedCloseError
+
+COPIES = 3
+RETRY_AFTER = 10.0
+"""Seconds for which a worker avoids a server that has failed."""
+
+_log = logging.getLogger("moorage.cache")
+_failed_at: dict[str, float] = {}
+
+
+class ServerLost(ConnectionError):
+    pass
+
+
+@lru_cache(maxsize=4096)
+def servers_of(key: str, servers: tuple[str, ...]) -> tuple[str, ...]:
+    remaining = RendezvousHash(list(servers))
+
+    chosen = []
+    for _ in servers[:COPIES]:
+        chosen.append(remaining.get_node(key))
+        remaining.remove_node(chosen[-1])
+    return tuple(chosen)
+
+
+def read_quorum(servers: tuple[str, ...]) -> int:
+    return len(servers) // 2 + 1
+
+
+def is_avoided(server: str) -> bool:
+    return time.monotonic() < _failed_at.get(server, -math.inf) + RETRY_AFTER
+
+
+class ReplicatedBackend(PyMemcacheBackend):
+    def __init__(self, arguments: dict[str, Any]) -> None:
+        super().__init__(arguments)
+        self.enable_retry_client = False
+        self.default_noreply = False
+        self._timeout = float(arguments.get("socket_timeout") or 1)
+
+    def _create_client(self) -> Any:
+        """The stock backend ignores oslo.cache's timeout, and waits forever for a frozen server."""
+        client = super()._create_client()
+        for connection in client.clients.values():
+            connection.connect_timeout = connection.timeout = self._timeout
+        return client
+
+    def get(self, key: str) -> Any:
+        servers = servers_of(key, tuple(self.client.clients))
+
+        copies = []
+        for server in servers:
+            if is_avoided(server):
+                continue
+            try:
+                copy = self._call(server, lambda connection: connection.get(key))
+            except ServerLost:
+                continue
+
+            copies.append(copy)
+            if copy is None or copy.metadata != copies[0].metadata:  # which includes the time of the write
+                return NO_VALUE
+            if len(copies) == read_quorum(servers):
+                return copy
+        return NO_VALUE
+
+    def set(self, key: str, value: Any) -> None:
+        def store(connection: Any) -> None:
+            try:
+                connection.set(key, value, **self.set_arguments)
+            except MemcacheServerError:  # such as a value that is too large
+                connection.delete(key)
+
+        self._write(key, store)
+
+    def delete(self, key: str) -> None:
+        self._write(key, lambda connection: connection.delete(key))
+
+    def get_multi(self, keys: Iterable[str]) -> list[Any]:
+        return [self.get(key) for key in keys]
+
+    def set_multi(self, mapping: Mapping[str, Any]) -> None:
+        for key, value in mapping.items():
+            self.set(key, value)
+
+    def delete_multi(self, keys: Iterable[str]) -> None:
+        for key in keys:
+            self.delete(key)
+
+    def _write(self, key: str, command: Callable[[Any], object]) -> None:
+        """Raise ServerLost if the servers that missed the write are enough for a read."""
+        servers = servers_of(key, tuple(self.client.clients))
+
+        missed = list(servers)
+        for server in sorted(servers, key=is_avoided):
+            if is_avoided(server) and len(missed) < read_quorum(servers):
+                continue
+            try:
+                self._call(server, command)
+            except ServerLost:
+                continue
+            missed.remove(server)
+
+        if len(missed) >= read_quorum(servers):
+            raise ServerLost(f"too many cache servers are lost: {', '.join(missed)}")
+
+    def _call(self, server: str, command: Callable[[Any], object]) -> Any:
+        connection = self.client.clients[server]
+        try:
+            try:
+                result = command(connection)
+            except (ConnectionError, MemcacheUnexpectedCloseError):  # the server may have restarted since the last call
+                result = command(connection)
+        except (OSError, MemcacheServerError) as error:
+            _log.warning("cache server %s failed: %r", server, error)
+            _failed_at[server] = time.monotonic()
+            raise ServerLost(server) from error
+
+        _failed_at.pop(server, None)
+        return result
+
+
+register_backend("dogpile.cache.pymemcache", __name__, "ReplicatedBackend")
