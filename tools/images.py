@@ -24,8 +24,9 @@ ENGINES = ("buildah", "podman", "docker")
 RECIPES = {
     "cinder": "src/moorage/cinder/image",
     "keystone": "src/moorage/keystone/service/image",
-    "keystone-federation-proxy": "src/moorage/keystone/service/sidecar",
     "haproxy": "src/moorage/app/images/haproxy",
+    "keystone-federation-proxy": "src/moorage/app/images/keystone-federation-proxy",
+    "keystone-federation-proxy-trixie": "src/moorage/keystone/service/sidecar",
     "mariadb": "src/moorage/app/images/mariadb",
     "rabbitmq": "src/moorage/app/images/rabbitmq",
     "cinder-ceph20": "src/moorage/app/images/cinder-ceph20",

@@ -19,6 +19,6 @@ spec:
   federation:
     proxyImage:
       repository: moorage/keystone-federation-proxy
-      tag: "2.4"
+      tag: "2.4-trixie"
     trustedDashboards:
       - https://127.0.0.30:9443/auth/websso/

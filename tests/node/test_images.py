@@ -121,7 +121,7 @@ async def test_failed_build_reports_the_tools_output(tmp_path: Path, monkeypatch
         await Build(load(tmp_path), tmp_path / "w", lambda _: None).run()
 
 
-@pytest.mark.parametrize(("name", "folder"), [("keystone", "image"), ("keystone-federation-proxy", "sidecar")])
+@pytest.mark.parametrize(("name", "folder"), [("keystone", "image"), ("keystone-federation-proxy-trixie", "sidecar")])
 def test_committed_containerfile_matches_the_recipe(name: str, folder: str) -> None:
     """Regenerate it with `make generate`."""
     assert (COMMITTED / name / "Containerfile").read_text() == containerfile(load(KEYSTONE.with_name(folder)))

@@ -17,7 +17,7 @@ _PAIR: Final = Path(__file__).with_name("pair")
 CRT: Final = (_PAIR / "tls.crt").read_text()
 PRIVATE: Final = (_PAIR / "tls.key").read_text()
 ENTITY: Final = "https://idp.acme.test/saml"
-FEDERATION: Final[JsonObject] = {"proxyImage": {"repository": "moorage/keystone-federation-proxy", "tag": "2.4"}}
+FEDERATION: Final[JsonObject] = {"proxyImage": {"repository": "moorage/keystone-federation-proxy", "tag": "2.4-trixie"}}
 USER_SECRETS: Final[list[dict[str, Any]]] = [{"name": "client", "data": {"clientSecret": "s3cret-client"}}]
 GENERATED_SECRETS: Final[list[dict[str, Any]]] = [
     {"name": "keystone-oidc-crypto-passphrase", "data": {"passphrase": "s3cret-passphrase"}},

@@ -57,11 +57,12 @@ IMAGES = (
     Recipe(("moorage/mariadb",), _IMAGES / "mariadb"),
     Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq"),
     Recipe(("moorage/keystone",), _SERVICE / "image"),
-    Recipe(("moorage/keystone-federation-proxy",), _SERVICE / "sidecar"),
+    Recipe(("moorage/keystone-federation-proxy",), _IMAGES / "keystone-federation-proxy"),
     # A reference without a tag gets the first recipe of its name, so further tags come last.
     Recipe(("moorage/cinder",), _IMAGES / "cinder-ceph20"),
     Recipe(("moorage/mariadb",), _IMAGES / "mariadb-11.8"),
     Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq-4.0"),
+    Recipe(("moorage/keystone-federation-proxy",), _SERVICE / "sidecar"),
 )
 _RESUME_TIMEOUT = 120.0
 

@@ -39,7 +39,12 @@ def _endpoint(url: str) -> str:
 
 
 def _federation(dashboards: tuple[str, ...]) -> list[str]:
-    lines = ["federation:", "  proxyImage:", "    repository: moorage/keystone-federation-proxy", '    tag: "2.4"']
+    lines = [
+        "federation:",
+        "  proxyImage:",
+        "    repository: moorage/keystone-federation-proxy",
+        '    tag: "2.4-trixie"',
+    ]
     if dashboards:
         lines.append("  trustedDashboards:")
 
