@@ -2,6 +2,8 @@
 
 import asyncio
 import subprocess
+from contextlib import suppress
+from pathlib import Path
 
 import pytest
 import yaml
@@ -33,9 +35,17 @@ def volumes(tmp_path, monkeypatch):
         yield Volumes(running)
 
 
+def mount_tables(pid):
+    with suppress(OSError):  # a Job's process has exited
+        yield Path(f"/proc/{pid}/mountinfo").read_text()
+        for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
+            yield from mount_tables(child)
+
+
 def runs_on(machine, reference):
     folder = find_recipe(IMAGES, reference).folder_name
-    return any(folder in command for command in machine.pods().values())
+    supervisors = machine.pods()
+    return any(folder in mounts for pid in supervisors for mounts in mount_tables(pid))
 
 
 async def assert_intact(api, volumes, token, digest, clone):

@@ -9,9 +9,15 @@ import pytest
 import requests
 from tests.e2e import example
 from tests.e2e.cloud import KEYSTONE, cloud, holds
+from tests.e2e.databases.support import on_server
+from tests.e2e.one_machine.machine import machine
+from tests.real.mariadb import mariadb
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 from tests.real.unprivileged import program
+
+from moorage.kube import resources
+from moorage.runtime.projection import rolled_out
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -87,20 +93,21 @@ def assert_revocations_survive(server, busy, idle):
 
 
 @pytest.mark.parametrize("count", [3, *(pytest.param(count, marks=pytest.mark.acceptance) for count in (2, 5))])
-async def test_lost_server_fails_no_login_and_revives_no_access(moorage_up, tmp_path, count):
-    namespace = f"servers-{count}"
-    documents = example.manifests(moorage_up.directory, namespace)
-    documents.remove(example.of_kind(documents, "KeystoneIdentityBackend"))
-
+async def test_lost_server_fails_no_login_and_revives_no_access(tmp_path, count):
     with ExitStack() as stack:
         servers = [Memcached(tmp_path, stack) for _ in range(count)]
-        spec = example.of_kind(documents, "Keystone")["spec"]
-        spec |= example.QUICK | {"cache": {"servers": [f"127.0.0.1:{server.port}" for server in servers]}}
-        spec["deployment"] = spec["deployment"] | {"replicas": 2}
+        database = stack.enter_context(mariadb(tmp_path / "mariadb"))
+        up = stack.enter_context(machine(tmp_path))
 
-        async with cloud(moorage_up.kubeconfig, namespace) as api:
+        documents = on_server(database, up.directory, 2)
+        documents.remove(example.of_kind(documents, "KeystoneIdentityBackend"))
+        addresses = [f"127.0.0.1:{server.port}" for server in servers]
+        example.of_kind(documents, "Keystone")["spec"]["cache"] = {"servers": addresses}
+
+        async with cloud(up.kubeconfig) as api:
             await api.apply(documents)
             await api.until(KEYSTONE, "keystone", holds("Ready"))
+            await api.until(resources.DEPLOYMENTS, "keystone", rolled_out)
             pods = [Pod(pod["status"]["podIP"]) for pod in await api._pods()]
 
         for server in servers:
