@@ -62,6 +62,20 @@ class Demo:
             print(done.stderr)
         expect(done.stdout.strip() == self.user_id(token), "`openstack token issue` logs in as the same user")
 
+    def narrow_login(self) -> None:
+        log("Dana's client does not request the scope groups")
+        self.set_person("dana", groups=[GROUP])
+        credential = self.create_credential(self.log_in("dana"))
+        settings = (self.cloud.folder / "user.yaml").read_text()
+        (self.cloud.folder / "narrow.yaml").write_text(settings.replace("profile groups", "profile"))
+
+        def approve(link: str) -> None:
+            self.visit(link, "dana")
+
+        done = self.cloud.openstack("narrow.yaml", f"--os-cloud {BACKEND} token issue", approve)
+        expect("HTTP 401" in done.stderr, "that login is refused")
+        expect(self.works(credential), "her application credential still works")
+
     def missing_claim(self) -> None:
         log("Bob gets no project. The administrator sends him a test login, and pastes the page that he sees")
         self.set_person("bob")
@@ -140,6 +154,7 @@ def scenario(folder: Path, stack: contextlib.ExitStack) -> None:
 
     demo.attach_provider()
     demo.first_logins()
+    demo.narrow_login()
     demo.missing_claim()
     demo.demotion()
     demo.last_day()

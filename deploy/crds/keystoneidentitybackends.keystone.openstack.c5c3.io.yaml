@@ -447,6 +447,10 @@ spec:
                           aud or, if it has no aud, in client_id. The first is the public client of the openstack command.'
                         maxItems: 8
                         x-kubernetes-list-type: atomic
+                      useIDToken:
+                        type: boolean
+                        description: Whether `moorage keystone credentials` configures clients to send the ID token instead
+                          of the access token. It does not change which tokens are accepted.
                     required:
                     - enabled
                   sessionSeconds:

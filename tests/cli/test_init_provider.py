@@ -148,11 +148,47 @@ def test_bearer_tokens_need_a_named_client(provider):
 
 
 @pytest.mark.parametrize("introspects", [True, False])
-def test_introspection_is_preferred(provider, introspects):
+def test_access_tokens_are_introspected_if_possible(provider, introspects):
     provider.publish(introspection_endpoint=provider.url if introspects else None)
-    provider.init("--cli-client-id", "cli")
+    provider.init("--cli-client-id", "cli", "--cli-token", "access")
 
     assert (spec().oidc.introspects, spec().oidc.command_line_client) == (introspects, "cli")
+
+
+def test_id_token_is_the_default(provider):
+    provider.publish(introspection_endpoint=provider.url)
+    provider.init("--cli-client-id", "cli")
+
+    assert spec().oidc.uses_id_token
+
+
+@pytest.mark.parametrize("parent", ["keystone", "externalkeystone"])
+@pytest.mark.parametrize(("claims", "logs_in"), [({}, False), ({"groups": []}, True), ({"nonce": "1"}, True)])
+def test_only_a_browser_may_omit_the_groups(provider, parent, claims, logs_in):
+    init(parent)
+    provider.init("--cli-client-id", "cli", *ROLE, "cloud")
+
+    assert (try_backend(spec(), {"sub": "1", "preferred_username": "ann"} | claims).mapped.failure is None) is logs_in
+
+
+def test_pairwise_subjects_need_a_choice(provider):
+    provider.publish(subject_types_supported=["pairwise"])
+
+    with pytest.raises(InputError, match="two accounts"):
+        provider.init("--cli-client-id", "cli")
+    provider.init("--cli-client-id", "cli", "--id-claim", "sub")
+
+
+def test_issuer_per_client_leads_to_the_shared_one(provider):
+    own = f"{provider.url}/application/o/cloud/"
+    provider.publish(issuer=own)
+    with pytest.raises(InputError, match="another issuer") as refused:
+        provider.init("--issuer", own, "--cli-client-id", "cli")
+
+    provider.publish(issuer=f"{provider.url}/")
+    provider.init("--cli-client-id", "cli", *re.search(r"--issuer .*configuration", str(refused.value))[0].split())
+
+    assert spec().oidc.provider_metadata_url == f"{own}.well-known/openid-configuration"
 
 
 @pytest.mark.parametrize("suffix", ["", "/", "/.well-known/openid-configuration"])
@@ -197,6 +233,9 @@ def test_unknown_ca_is_refused(provider):
         ("--cli-client-id", "keystone"),
         ("--client-secret-file", "hunter2"),
         ("--id-claim", ""),
+        ("--cli-token", "id"),
+        ("--discovery-url", "http://127.0.0.1:1"),
+        ("--discovery-url", "https://ann:hunter2@127.0.0.1:1"),
         ("--bind-user", "ann"),
         ("--metadata", "idp.xml"),
     ],

@@ -50,7 +50,7 @@ def spec(request, tmp_path):
 
 def log_in(spec, name, subject, issuer=None):
     issuer = issuer or (spec.oidc or spec.saml).remote_id
-    claims = {"iss": issuer, "sub": subject, "preferred_username": name, "groups": "eng"}
+    claims = {"iss": issuer, "sub": subject, "preferred_username": name, "groups": "eng", "nonce": "1"}
     claims |= {"idp": issuer, "subject": subject, "username": name}
 
     rules = rules_of(spec)

@@ -36,7 +36,9 @@ class _Mode(NamedTuple):
 _MODES: Final = {
     "ldap": _Mode("url", (*_SERVER, "bind_user", "password_file", "start_tls", "base_dn"), "ldaps://dc1.example.org"),
     "oidc": _Mode(
-        "issuer", (*_PROVIDER, "client_id", "client_secret_file", "cli_client_id"), "https://idp.example.org"
+        "issuer",
+        (*_PROVIDER, "client_id", "client_secret_file", "cli_client_id", "cli_token", "discovery_url"),
+        "https://idp.example.org",
     ),
     "saml": _Mode("metadata", _PROVIDER, "https://idp.example.org/metadata"),
     "keystone": _Mode("public_url", ("dashboards",), "https://keystone.example.org/v3"),
@@ -61,9 +63,11 @@ _MODES: Final = {
 @click.option("--allow-cleartext", is_flag=True, help="Accept an ldap:// or http:// connection that is not encrypted.")
 @click.option("--base-dn", metavar="DN", help="Where to look for users and groups. Default: the server's own base.")
 @click.option("--issuer", metavar="URL", help="Inspect this OpenID provider.")
+@click.option("--discovery-url", metavar="URL", help="Its discovery document, if that is not below the issuer.")
 @click.option("--client-id", metavar="ID", help="Keystone's client at that provider. Default: keystone.")
 @click.option("--client-secret-file", type=_FILE, metavar="FILE", help="Its secret. Default: ask on the terminal.")
 @click.option("--cli-client-id", metavar="ID", help="Public client with which the openstack command logs in.")
+@click.option("--cli-token", type=click.Choice(["id", "access"]), help="Token that the command sends. Default: id.")
 @click.option(
     "--metadata",
     metavar="URL_OR_FILE",

@@ -31,6 +31,9 @@ from moorage.kube.resources import SECRETS
 DIRECTORY = Path("/etc/keystone/moorage-federation")
 PAIR = Path(__file__).parents[2] / "keystone" / "service" / "pair"
 NATIVE = {
+    "HTTP_OIDC_EMAIL": "OIDC-email",
+    "HTTP_OIDC_HD": "OIDC-hd",
+    "HTTP_OIDC_NONCE": "OIDC-nonce",
     "HTTP_OIDC_SUB": "OIDC-sub",
     "HTTP_OIDC_PREFERRED_USERNAME": "OIDC-preferred_username",
     "HTTP_OIDC_GROUPS": "OIDC-groups",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import re
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -35,6 +36,7 @@ pytestmark = [pytest.mark.acceptance, pytest.mark.e2e, pytest.mark.timeout(900)]
 KEYCLOAK, DASHBOARD = "127.0.0.11", "127.0.0.30"
 LDAP, PROJECT = example.BACKEND, "apollo"
 BEHIND_PROXY = 'SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")\n'
+GUIDE = Path(__file__).parents[3] / "docs/guides/horizon.md"
 WITHOUT_NOVA = 'LOGIN_REDIRECT_URL = WEBROOT + "identity/"\n'
 
 
@@ -66,6 +68,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         trusted = folder("ca") / "ca.crt"
         trusted.write_bytes(authority.pem)
         files = found.files(f"{BEHIND_PROXY}{WITHOUT_NOVA}OPENSTACK_SSL_CACERT = {str(trusted)!r}\n")
+        ((name, source),) = re.findall(r"```python\n# (\S+)\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+        files[f"local_settings.d/{name}"] = source.replace("https://keystone.example.org", machine.base)
         behind = stack.enter_context(horizon(folder("horizon"), found.keystone, files))
         stack.enter_context(gateway(folder("proxy"), authority, [behind], host=DASHBOARD, port=port))
         yield found
@@ -169,14 +173,22 @@ async def test_federated_user_logs_in(page: Page, provider: str) -> None:
 
 
 @pytest.mark.parametrize("provider", [ACME, CORP], ids=["oidc", "saml"])
-async def test_logout_keeps_the_provider_session(site: Site, page: Page, provider: str) -> None:
+async def test_sign_out_ends_every_session(site: Site, page: Page, provider: str) -> None:
     await sign_on(page, provider)
     await page.click(".user-name")
     await page.get_by_text("Sign Out").click()
-    await page.wait_for_selector("#loginBtn")
+    await page.get_by_text(re.compile("You are logged out|media-types")).first.wait_for()
+
     await page.goto(f"{site.url}/identity/")
     await choose(page, provider)
-    assert await identity(page) == (USERS[provider], PROJECT)
+    await page.wait_for_selector("#kc-form-login")
+
+
+async def test_directory_user_signs_out_to_the_form(page: Page) -> None:
+    await log_in(page, "fry", "fry", LDAP)
+    await page.click(".user-name")
+    await page.get_by_text("Sign Out").click()
+    await page.wait_for_selector("#loginBtn")
 
 
 async def test_directory_user_without_a_role_is_refused(page: Page) -> None:

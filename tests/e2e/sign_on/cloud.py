@@ -6,6 +6,7 @@ import ssl
 import subprocess
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from pathlib import Path
 
 import requests
 import yaml
@@ -34,7 +35,8 @@ class SignOnCloud(Commands):
 
     @property
     def variables(self):
-        return super().variables | {"OS_CLIENT_CONFIG_FILE": str(self.folder / "admin.yaml")}
+        files = {"OS_CLIENT_CONFIG_FILE": "admin.yaml", "SSL_CERT_FILE": "trusted.crt"}
+        return super().variables | {name: str(self.folder / file) for name, file in files.items()}
 
     @property
     def redirect_uri(self):
@@ -124,6 +126,10 @@ def sign_on_cloud(folder, *, quick=True):
     published = free_port()
     cloud = SignOnCloud(folder, Authority(), f"https://{GATEWAY}:{port}")
     (folder / "ca.crt").write_bytes(cloud.authority.pem)
+
+    # The operator checks the public endpoint with the system's CAs, which image builds need too.
+    system_cas = Path(ssl.get_default_verify_paths().cafile or requests.certs.where()).read_bytes()
+    (folder / "trusted.crt").write_bytes(cloud.authority.pem + system_cas)
 
     with ExitStack() as stack:
         behind = [f"http://127.0.0.1:{published}"]

@@ -56,6 +56,15 @@ class Site:
             asyncio.run(self._register(name, self.backends[name].spec))
         return metadata
 
+    async def update_provider(self, name):
+        """Store the issuer and rules of an OIDC backend that was served before with others."""
+        spec = self.backends[name].spec
+        provider = {"remote_ids": [spec.oidc.issuer], "authorization_ttl": 60}
+
+        async with self.env.administrator() as admin:
+            await admin.call("PATCH", f"{FEDERATION}/{name}", {"identity_provider": provider})
+            await admin.call("PATCH", f"/OS-FEDERATION/mappings/{name}", {"mapping": {"rules": rules_of(spec)}})
+
     def logs(self):
         files = [file for name in ("keystone", "sidecar", "apache") for file in self.folder.rglob(f"{name}.log")]
         return "".join(file.read_text(errors="replace") for file in files)

@@ -134,6 +134,11 @@ class TestJwt:
     async def test_access_token_logs_in(self, env, provider):
         assert (await env.bearer(await access_token(env, provider, JWT_CLIENT))).user == "ann"
 
+    async def test_subjects_outside_latin_1_stay_apart(self, env, provider, claims):
+        first, second = [await env.bearer(provider.sign(claims | {"sub": sub})) for sub in "李王"]
+
+        assert first.body["user"]["id"] != second.body["user"]["id"]
+
     async def test_browser_session_works_on_the_token_path(self, env, provider):
         page = await provider.sign_in(env.new_browser(), env.base + env.protected(ACME), "ann")
 

@@ -18,3 +18,4 @@ def test_person_logs_in_until_offboarded():
 
     assert result.returncode == 0, result.stdout + result.stderr
     assert "her session is refused" in result.stdout
+    assert "PublicEndpointUnreachable" not in result.stdout

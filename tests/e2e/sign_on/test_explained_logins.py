@@ -125,6 +125,12 @@ def test_reason_matches_the_login(site, backend, person, reason):
     assert site.judge(backend, site.add_person(backend, **person)) == reason
 
 
+def test_audit_trusts_the_sidecar(site):
+    report = json.loads(site.cloud.moorage("keystone audit --os-cloud moorage -o json", status=None))
+
+    assert [item for item in report["findings"] if item["id"].startswith("rule-")] == []
+
+
 def test_attribute_under_another_name_is_shown(site):
     result = site.explain(CORP, site.add_person(CORP, None, teams=[GROUP, "staff"]))
 

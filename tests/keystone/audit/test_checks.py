@@ -149,3 +149,25 @@ def test_guide_and_command_list_every_kind():
     assert [id for id, kind in KINDS.items() if f"| `{id}` | {kind.severity} |" not in guide] == []
     (option,) = (option for option in command.params if option.name == "fail_on")
     assert option.type.choices == (*SEVERITIES, "never")
+
+
+@pytest.mark.parametrize(
+    ("origin", "attribute", "claim", "is_reported"),
+    [
+        ("kept", "HTTP_OIDC_ISS", "HTTP_OIDC_SUB", False),
+        ("kept", "HTTP_OIDC_ISS", "HTTP_X_USER", True),
+        ("kept", "OIDC-iss", "HTTP_OIDC_SUB", True),
+        ("adopted", "HTTP_OIDC_ISS", "HTTP_OIDC_SUB", True),
+    ],
+)
+def test_only_the_sidecars_headers_are_trusted(origin, attribute, claim, is_reported):
+    provider = {"id": "a", "enabled": True, "description": f"KeystoneIdentityBackend n/a (uid 1), {origin} by Moorage"}
+    protocol = {"id": "openid", "mapping_id": "m", "remote_id_attribute": attribute}
+
+    found = ids(
+        providers=Collection({"a": provider}, True),
+        protocols={"a": Collection({"openid": protocol}, True)},
+        mappings=Collection({"m": {"id": "m", "rules": [rule(claim)]}}, True),
+    )
+
+    assert ("rule-trusts-headers" in found) is is_reported

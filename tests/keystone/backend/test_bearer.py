@@ -48,8 +48,10 @@ def test_only_one_backend_accepts_bearer_tokens(mine, theirs):
     assert [error.path for error in admit(oidc(**{mine: ON}), sibling).errors] == [f"spec.oidc.{mine}.enabled"]
 
 
-@pytest.mark.parametrize(("claim", "warns"), [("OIDC-sub", True), ("OIDC-oid", False)])
-def test_rule_that_matches_a_bare_token_gets_a_warning(claim, warns):
+@pytest.mark.parametrize(
+    ("claim", "warns"), [("OIDC-sub", True), ("OIDC-oid", True), ("OIDC-groups", False), ("OIDC-nonce", False)]
+)
+def test_rule_that_matches_without_the_groups_gets_a_warning(claim, warns):
     manifest = oidc(claim=claim, oauth2Introspection=ON)
     manifest["spec"]["mappings"].append({"remote": [{"type": "OIDC-groups"}], "local": [{"groupIds": "{0}"}]})
 

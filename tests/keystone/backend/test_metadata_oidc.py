@@ -189,6 +189,7 @@ def test_declared_endpoints_become_a_document() -> None:
     flows = json.loads(found.content)["response_types_supported"]
     assert ("code" in flows, sorted(flows)) == (True, flows)
     assert json.loads(found.content) == {
+        "token_endpoint_auth_methods_supported": ["client_secret_basic"],
         "issuer": ISSUER,
         "response_types_supported": flows,
         "authorization_endpoint": "https://idp.example.org/auth",

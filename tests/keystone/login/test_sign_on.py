@@ -103,3 +103,16 @@ def test_error_page_gives_no_claims(paste, text):
 def test_damaged_page_is_refused(paste, text):
     with pytest.raises(InputError):
         paste(text)
+
+
+def test_group_overage_is_named():
+    claims = ANN | {"groups": None, "_claim_names": '{"groups": "src1"}'}
+
+    assert "group overage" in explain(facts(claims, Account(UserState.NEW))).cause.message
+
+
+def test_bearer_token_is_not_asked_for_a_nonce():
+    rules = [{"remote": [{"type": key}], "local": [{"user": {"name": "ann"}}]} for key in ("OIDC-groups", "OIDC-nonce")]
+    trial = try_login(BACKEND.spec, MappingRules("live", rules), {}, unlimited_search)
+
+    assert explain(facts(trial=trial, is_bearer=True)).cause.message == "the rules need groups, and no value arrived"

@@ -66,7 +66,7 @@ class OidcProvider:
 
 @contextmanager
 def oidc_provider(folder, authority, redirect_uri, *, claims_in_tokens=True):
-    """Without `claims_in_tokens`, an introspection response names only the subject, which is the package's default."""
+    """Without `claims_in_tokens`, ID tokens and introspection name only the subject, which is the package's default."""
     port = free_port(HOST)
     issuer = f"https://{HOST}:{port}"
     clients = [

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Final
 from urllib.parse import urlsplit
 
 from moorage.app.credentials import CloudEntry
@@ -20,6 +21,12 @@ from moorage.keystone.types.federation import Oidc
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
+
+GOOGLE: Final = "https://accounts.google.com"
+GOOGLE_NOTE: Final = (
+    "Google's device flow is not the standard one, so users need the package moorage-auth, and the secret of a client"
+    " for TVs and limited-input devices in OS_CLIENT_SECRET"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +50,8 @@ async def read_public_base(client: Client, backend: KeystoneIdentityBackend) -> 
 
 def device_entry(backend: KeystoneIdentityBackend, base: str, options: DeviceOptions) -> CloudEntry:
     oidc = _usable_settings(backend, options)
+    if oidc.uses_id_token:
+        options = replace(options, sends_id_token=True)
 
     auth = {
         "auth_url": f"{base}/v3",
@@ -58,7 +67,8 @@ def device_entry(backend: KeystoneIdentityBackend, base: str, options: DeviceOpt
         auth["project_name"] = options.project
         auth["project_domain_name"] = options.project_domain or _domain_of(backend, options.project)
 
-    settings = {"auth_type": "v3oidcdeviceauthz", "identity_api_version": "3"}
+    plugin = "v3googledevice" if oidc.issuer == GOOGLE else "v3oidcdeviceauthz"
+    settings = {"auth_type": plugin, "identity_api_version": "3"}
     if options.ca_file:
         settings["cacert"] = str(options.ca_file.expanduser().absolute())
 
@@ -108,5 +118,7 @@ def _notes(backend: KeystoneIdentityBackend, oidc: Oidc, options: DeviceOptions)
             f"the provider must put these claims in the {tokens} of {oidc.command_line_client}, or the rules that"
             f" read them do not match: {', '.join(claims)}"
         )
+    if oidc.issuer == GOOGLE:
+        yield GOOGLE_NOTE
     if oidc.ca_bundle_secret_ref and not options.ca_file:
         yield "the provider has a private CA; add --ca-file unless your users' machines trust it"

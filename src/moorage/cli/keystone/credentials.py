@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 @click.option("--project", metavar="NAME", help="With --backend: the project to work in.")
 @click.option("--project-domain", metavar="NAME", help="Domain of --project. Default: as in spec.groups.")
 @click.option("--ca-file", type=click.Path(path_type=Path), help="With --backend: CAs of Keystone and the provider.")
-@click.option("--id-token", is_flag=True, help="With --backend: log in with the ID token. Needs oauth2JWT.")
+@click.option("--id-token", is_flag=True, help="With --backend: send the ID token, as oauth2JWT.useIDToken does.")
 @namespace_option
 @kubeconfig_option
 @context_option

@@ -105,6 +105,8 @@ def of_provider_setting(path: str, old: Any, new: Any) -> frozenset[Effect]:
             return of_access(widens=bool(after - before), cuts=bool(before - after))
         case "enabled":
             return of_access(widens=bool(new), cuts=bool(old))
+        case "useIDToken":
+            return _NONE
         case "tlsVerify":
             return of_access(widens=new is False, cuts=old is False)
         case "pkceMethod":

@@ -68,6 +68,11 @@ def describes_adoption(description: str) -> bool:
     return found is not None and found["origin"] == ADOPTED
 
 
+def describes_kept(description: str) -> bool:
+    found = _DESCRIPTION.search(description)
+    return found is not None and found["origin"] == KEPT
+
+
 def is_marked_by(obj: Domain | IdentityProvider | None, backend: KeystoneIdentityBackend) -> bool:
     owner = owner_of(obj)
     return owner is not None and owner.uid == backend.metadata.uid

@@ -92,6 +92,12 @@ class OidcJwt(Model):
     )
     audiences: tuple[Annotated[str, _AUDIENCE], ...] | None = _audiences()
     client_ids: tuple[Annotated[str, _CLIENT_ID], ...] | None = _client_ids()
+    use_id_token: bool | None = field(
+        None,
+        alias="useIDToken",
+        doc="Whether `moorage keystone credentials` configures clients to send the ID token instead of the access"
+        " token. It does not change which tokens are accepted.",
+    )
 
 
 class Oidc(Model):
@@ -172,6 +178,10 @@ class Oidc(Model):
     @property
     def verifies_jwts(self) -> bool:
         return self.oauth2_jwt is not None and self.oauth2_jwt.enabled
+
+    @property
+    def uses_id_token(self) -> bool:
+        return isinstance(self.bearer, OidcJwt) and bool(self.bearer.use_id_token)
 
     @property
     def bearer(self) -> OidcIntrospection | OidcJwt | None:

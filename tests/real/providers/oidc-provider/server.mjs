@@ -14,6 +14,7 @@ const provider = new Provider(settings.issuer, {
   claims: { email: ['email'], profile: ['preferred_username', 'name'], groups: ['groups'] },
   findAccount: (_, id) => person(id) && { accountId: id, claims: () => ({ sub: id, ...person(id) }) },
   extraTokenClaims: (_, token) => (settings.claimsInTokens ? person(token.accountId) : undefined),
+  conformIdTokenClaims: !settings.claimsInTokens,
   features: {
     deviceFlow: { enabled: true },
     introspection: { enabled: true },

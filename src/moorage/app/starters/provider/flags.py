@@ -36,10 +36,12 @@ class ProviderFlags(CommonFlags):
     id_claim: str | None = None
     name_claim: str | None = None
     groups_claim: str | None = None
+    cli_token: str | None = None
+    discovery_url: str | None = None
 
     def check(self) -> None:
         self.grant()
-        for name in ("client_id", "cli_client_id", "id_claim", "name_claim", "groups_claim"):
+        for name in ("client_id", "cli_client_id", "id_claim", "name_claim", "groups_claim", "discovery_url"):
             if (value := getattr(self, name)) is not None:
                 check_text(f"--{name.replace('_', '-')}", value)
 
@@ -47,6 +49,8 @@ class ProviderFlags(CommonFlags):
             raise InputError(
                 "--cli-client-id", "is Keystone's own client, whose secret users lack", "Name a public one"
             )
+        if self.cli_token and not self.cli_client_id:
+            raise InputError("--cli-token", "needs --cli-client-id", "Name the public client of the openstack command")
         if any(";" in group for group in self.groups):
             raise InputError("--group", "contains a semicolon, at which Keystone splits claims", "Rename the group")
 

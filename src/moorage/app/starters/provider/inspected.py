@@ -35,6 +35,7 @@ def inspect_provider(
     starter: OidcStarter | SamlStarter
     if destination.starter == "oidc":
         starter = OidcStarter(flags, destination, certificates, discover(flags, certificates))
+        starter.check_command_line()
     else:
         starter = SamlStarter(flags, destination, certificates, read_metadata(flags.metadata, certificates))
 
@@ -58,13 +59,14 @@ def inspect_provider(
 
 def _spec(starter: OidcStarter | SamlStarter) -> Iterator[str]:
     destination = starter.destination
+    browser_key = starter.browser_key if isinstance(starter, OidcStarter) else ""
 
     yield f"type: {destination.starter.upper()}"
     yield f"{destination.starter}:"
     yield from indented(starter.settings())
     yield "  # After this long, a browser must pass through the provider again to get a token."
     yield "  sessionSeconds: 300"
-    yield from rules(destination.name, starter.keys, starter.flags.groups, starter.flags.grant())
+    yield from rules(destination.name, starter.keys, starter.flags.groups, starter.flags.grant(), browser_key)
 
 
 def _public_base(parent: Parent) -> str:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 from urllib.parse import urlsplit
 
+from moorage.app.keystone.device_login import GOOGLE, GOOGLE_NOTE
 from moorage.app.starters.blocks import header
 from moorage.app.starters.parents import Destination
 from moorage.app.starters.scalars import scalar
@@ -16,6 +18,7 @@ from moorage.core.meta import JsonObject, text_at
 from moorage.core.unfilled import placeholder
 from moorage.keystone.backend.federation.endpoints import json_object
 from moorage.keystone.backend.oidc import metadata
+from moorage.keystone.backend.oidc.bearer import BROWSER_CLAIM
 from moorage.keystone.backend.oidc.variant import metadata_url
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.backend.sign_on import claim_names, native_claims
@@ -27,23 +30,27 @@ from .flags import Claims, ProviderFlags
 
 _NAME_CLAIMS: Final = ("preferred_username", "email")
 _ENTRA_ID: Final = ("login.microsoftonline.com", "login.microsoftonline.us")
+_AUTHENTIK_APPLICATION: Final = re.compile(r"/application/o/[^/]+/$")
 
 
 def discover(flags: ProviderFlags, certificates: str) -> JsonObject:
     """Return the discovery document. The option may also be its address, or differ from the issuer by a slash."""
     given = flags.issuer.removesuffix(metadata_url("")).rstrip("/")
-    is_secure = given.lower().startswith("https://")
-    if not is_secure and not flags.allow_cleartext:
-        raise InputError("--issuer", "must start with https://", "Use HTTPS, or accept http:// with --allow-cleartext")
+    url = flags.discovery_url or metadata_url(given)
+    option = "--discovery-url" if flags.discovery_url else "--issuer"
+    for name, address in (("--issuer", given), (option, url)):
+        if not address.lower().startswith("https://") and not flags.allow_cleartext:
+            raise InputError(name, "must start with https://", "Use HTTPS, or accept http:// with --allow-cleartext")
 
-    content = download("--issuer", metadata_url(given), certificates)
+    content = download(option, url, certificates)
     issuer = text_at(json_object(content), "issuer") or given
     if issuer.rstrip("/") != given:
-        raise InputError("--issuer", f"the provider calls itself {issuer[:512]}", "If you trust it, give that address")
+        fix = f"If you trust it, give that address, with --discovery-url {url}"
+        raise InputError("--issuer", f"the provider calls itself {issuer[:512]}", fix)
 
-    found = metadata.parse(content, issuer, secure=is_secure)
+    found = metadata.parse(content, issuer, secure=url.lower().startswith("https://"))
     if isinstance(found, Fault):
-        raise InputError("--issuer", found.message, "Check that it is the address of an OpenID provider")
+        raise InputError(option, found.message, "Check that it is the address of an OpenID provider")
     return dict(json.loads(found.content))
 
 
@@ -66,14 +73,28 @@ class OidcStarter:
     def claims(self) -> Claims:
         """Entra ID's `sub` differs for each client, whereas its `oid` does not."""
         id = "oid" if urlsplit(self.issuer).hostname in _ENTRA_ID else "sub"
-        name = next((item for item in _NAME_CLAIMS if item in self._offered("claims_supported")), _NAME_CLAIMS[0])
-        return self.flags.claims(Claims(id, name, "groups"))
+        return self.flags.claims(Claims(id, self._name_claim, "groups"))
+
+    @property
+    def _name_claim(self) -> str:
+        """Dex, known by its paths, lists preferred_username although only some of its connectors send it."""
+        endpoints = (text_at(self.document, name) for name in ("authorization_endpoint", "jwks_uri"))
+        if [url.removeprefix(self.issuer.rstrip("/")) for url in endpoints] == ["/auth", "/keys"]:
+            return "email"
+        return next((item for item in _NAME_CLAIMS if item in self._offered("claims_supported")), _NAME_CLAIMS[0])
 
     @property
     def keys(self) -> Claims:
+        return Claims(*map(self._key, self.claims))
+
+    @property
+    def browser_key(self) -> str:
+        return self._key(BROWSER_CLAIM) if self.flags.cli_client_id else ""
+
+    def _key(self, claim: str) -> str:
         if self.destination.parent.is_external:
-            return Claims(*(native_claims.OIDC + claim_names.variable_name(name) for name in self.claims))
-        return Claims(*(claim_names.environ_key(name, claim_names.OIDC) for name in self.claims))
+            return native_claims.OIDC + claim_names.variable_name(claim)
+        return claim_names.environ_key(claim, claim_names.OIDC)
 
     @property
     def scopes(self) -> list[str]:
@@ -82,8 +103,32 @@ class OidcStarter:
         return list(dict.fromkeys(["openid", *(item for item in (*DEFAULT_SCOPES, *self.claims) if item in offered)]))
 
     @property
+    def _uses_id_token(self) -> bool:
+        """OpenID Connect defines the format, audience and subject of ID tokens, but not those of access tokens."""
+        return self.flags.cli_token != "access"  # noqa: S105  not a secret
+
+    @property
     def _introspects(self) -> bool:
-        return text_at(self.document, "introspection_endpoint").startswith("https://")
+        return not self._uses_id_token and text_at(self.document, "introspection_endpoint").startswith("https://")
+
+    def check_command_line(self) -> None:
+        """Raise InputError unless a person can have the same issuer and ID at both clients."""
+        if not self.flags.cli_client_id:
+            return
+
+        if _AUTHENTIK_APPLICATION.search(self.issuer):
+            shared = _AUTHENTIK_APPLICATION.sub("/", self.issuer)
+            fix = (
+                "Give both providers the same signing key, and the issuer mode with one identifier for all."
+                f" Then use --issuer {shared} --discovery-url {metadata_url(self.issuer)}"
+            )
+            raise InputError("--cli-client-id", "Authentik gives this client another issuer than Keystone's", fix)
+
+        is_pairwise = self.claims.id == "sub" and self._offered("subject_types_supported") == ["pairwise"]
+        if is_pairwise and not self.flags.id_claim:
+            why = "the provider gives each client another sub, so a person would have two accounts"
+            fix = "Name another permanent claim in --id-claim, or put both clients in one sector and use --id-claim sub"
+            raise InputError("--cli-client-id", why, fix)
 
     def secrets(self, *, hidden: bool) -> Iterator[str]:
         secret = None if hidden else self.flags.client_secret()
@@ -97,6 +142,8 @@ class OidcStarter:
         name = self.destination.name
 
         yield f"issuer: {scalar(self.issuer)}"
+        if self.flags.discovery_url:
+            yield f"providerMetadataURL: {scalar(self.flags.discovery_url)}"
         yield f"clientID: {scalar(self.flags.client_id)}"
         yield "clientSecretRef:"
         yield f"  name: {scalar(name + '-client')}"
@@ -111,6 +158,8 @@ class OidcStarter:
             yield "# Accept the tokens of the openstack command. Only one backend of a Keystone can."
             yield "oauth2Introspection:" if self._introspects else "oauth2JWT:"
             yield "  enabled: true"
+            if self._uses_id_token:
+                yield "  useIDToken: true"
             yield "  clientIDs:"
             yield f"    - {scalar(self.flags.cli_client_id)}"
 
@@ -125,30 +174,34 @@ class OidcStarter:
         yield f"  Claims        {claims.id} (permanent ID), {claims.name} (name), {claims.groups} (groups)"
 
         if self.flags.cli_client_id:
-            place = (
-                "introspection responses"
-                if self._introspects
-                else "JWT access tokens, or else use `credentials --id-token`"
-            )
             yield ""
             yield "Register the openstack command there too:"
             yield f"  Client ID     {self.flags.cli_client_id}"
             yield "  Type          public, with the device authorization grant"
-            yield f"  Claims        the same, in {place}"
-            yield f"  Audience      {self.flags.client_id}, if its tokens have any"
+            yield f"  Identity      the same issuer, signing keys and {claims.id} as for {self.flags.client_id}"
+            if self._uses_id_token:
+                yield "  Claims        the same, in ID tokens and not only at the userinfo endpoint"
+            else:
+                place = "introspection responses" if self._introspects else "JWT access tokens"
+                yield f"  Claims        the same, in {place}"
+                yield f"  Audience      {self.flags.client_id}, if its tokens have any"
 
     def notes(self) -> Iterator[str]:
         yield from network_notes(self.issuer, self.certificates)
 
-        if self.claims.groups not in (*self._offered("claims_supported"), *self.scopes):
-            yield f"The provider does not list the claim {self.claims.groups}. Add it there, or use --groups-claim."
+        is_listed = self.claims.groups in (*self._offered("claims_supported"), *self.scopes)
+        if self.issuer == GOOGLE:
+            yield "Google sends no groups. For a Workspace domain, use --groups-claim hd --group DOMAIN."
+        elif not is_listed:
+            yield (
+                f"The provider does not list the claim {self.claims.groups}. If it cannot send it,"
+                " name another with --groups-claim."
+            )
 
         has_device_flow = "device_authorization_endpoint" in self.document
         if has_device_flow and not self.flags.cli_client_id:
             yield "To let the openstack command log in through the provider, use --cli-client-id."
         if self.flags.cli_client_id and not has_device_flow:
             yield "The provider offers no device flow. Enable it, or have users create application credentials."
-
-        is_pairwise = self.claims.id == "sub" and self._offered("subject_types_supported") == ["pairwise"]
-        if self.flags.cli_client_id and is_pairwise:
-            yield "The provider gives each client another sub, so a person would have two accounts. Use --id-claim."
+        if self.flags.cli_client_id and self.issuer == GOOGLE:
+            yield f"{GOOGLE_NOTE}."

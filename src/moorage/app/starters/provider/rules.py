@@ -10,10 +10,24 @@ from moorage.app.starters.scalars import scalar
 from .flags import Claims
 
 
-def rules(domain: str, keys: Claims, groups: Sequence[str], grant: Grant | None) -> Iterator[str]:
-    """`keys` are the names under which the claims reach Keystone."""
+def rules(
+    domain: str, keys: Claims, groups: Sequence[str], grant: Grant | None, browser_key: str = ""
+) -> Iterator[str]:
+    """Write `spec.mappings` and `spec.groups`.
+
+    Args:
+        keys: the names under which the claims reach Keystone.
+        browser_key: a claim that only browser logins have, if the backend also accepts bearer tokens.
+    """
     yield "mappings:"
-    yield from indented(_user_rule(keys))
+    yield "  # Everyone gets an account without roles, so that Keystone notices at a login that they have left a group."
+    if grant and browser_key:
+        yield "  # A command-line token must have the groups claim, or one with too few scopes would remove all groups."
+        yield from indented(_user_rule(keys, keys.groups))
+        yield "  # Only a browser login has a nonce. It requests every scope, so a missing claim means no groups."
+        yield from indented(_user_rule(keys, browser_key))
+    else:
+        yield from indented(_user_rule(keys))
 
     if grant is None:
         yield "# Users have no access until a group of theirs has a role."
@@ -23,11 +37,9 @@ def rules(domain: str, keys: Claims, groups: Sequence[str], grant: Grant | None)
         yield from _roles(domain, keys, list(dict.fromkeys(groups)), grant)
 
 
-def _user_rule(keys: Claims) -> Iterator[str]:
-    yield "# Everyone gets an account without roles, so that Keystone notices at a login that they have left a group."
+def _user_rule(keys: Claims, *required: str) -> Iterator[str]:
     yield "- remote:"
-    yield f"    - type: {scalar(keys.id)}"
-    yield f"    - type: {scalar(keys.name)}"
+    yield from (f"    - type: {scalar(key)}" for key in (keys.id, keys.name, *required))
     yield from indented(_is_identified(keys), 4)
     yield "  local:"
     yield "    - user:"

@@ -11,6 +11,8 @@ from moorage.keystone.audit.rules import Rule, is_from_request, rules_of
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.federation import reusable_names
 from moorage.keystone.backend.federation.mapping_validation import check_local, check_placeholders, slowness
+from moorage.keystone.backend.markers import describes_kept
+from moorage.keystone.backend.sign_on import claim_names
 from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.references import Reference
 from moorage.keystone.mapping.regex_exponential import is_exponential
@@ -66,11 +68,30 @@ def _headers(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
         why = f"anyone can log in through {exposed[0]}: Keystone received the header {arrived[rule.headers[0]]}"
         yield Finding("rule-accepts-forged-headers", rule.label, why)
         return
+    if _is_behind_sidecar(snapshot, rule) and not any(name in arrived for name in rule.headers):
+        return
+
     names = ", ".join(dict.fromkeys(entry["type"] for entry in rule.remote))
     why = f"it tests only {names}, which a client can send without logging in"
     if blocked := [name for name in rule.headers if name in stripped]:
         why += f"; {', '.join(blocked)} did not reach a login at this address"
     yield Finding("rule-trusts-headers", rule.label, why)
+
+
+def _is_behind_sidecar(snapshot: Snapshot, rule: Rule) -> bool:
+    """Whether only providers of a deployed Keystone use the rule, and it reads only claims that the sidecar sets."""
+    prefixes = (claim_names.OIDC, claim_names.MELLON)
+    routes = [route for route in snapshot.routes() if route[1]["mapping_id"] == rule.mapping]
+    reads_claims = all(entry["type"].startswith(prefixes) for entry in rule.remote)
+    if not (routes and snapshot.has_all_routes and reads_claims):
+        return False
+
+    # Early releases also wrote this marker to existing clouds, but took no remote ID from a header there.
+    return all(
+        describes_kept(provider.get("description") or "")
+        and (protocol.get("remote_id_attribute") or "").startswith(prefixes)
+        for provider, protocol in routes
+    )
 
 
 def _accepts_forged_issuer(snapshot: Snapshot, provider: JsonObject, protocol: JsonObject) -> bool:

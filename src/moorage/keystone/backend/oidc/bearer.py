@@ -8,14 +8,17 @@ from typing import Final
 from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.backend.sign_on import claim_names, native_claims
 from moorage.keystone.backend.variant import Skip
+from moorage.keystone.mapping.rules import revokes_roles
 from moorage.keystone.types.backend import Spec
-from moorage.keystone.types.federation import MappingRule, Oidc, OidcEndpoints, OidcIntrospection
+from moorage.keystone.types.federation import MappingLocal, MappingRule, Oidc, OidcEndpoints, OidcIntrospection
 from moorage.render import apache
 from moorage.schema.fielderror import FieldError, invalid, required
 from moorage.schema.review import Finding
 
 _TOKEN_CLAIMS: Final = frozenset({"iss", "sub", "aud", "azp", "client_id", "scope"})
 """The claims that providers put in access tokens without being configured to."""
+BROWSER_CLAIM: Final = "nonce"
+"""The ID token of every browser login has this claim, and Apache refuses a bearer JWT that has it."""
 
 
 def declared_values(oidc: Oidc) -> Iterator[tuple[str, str]]:
@@ -29,8 +32,11 @@ def declared_values(oidc: Oidc) -> Iterator[tuple[str, str]]:
 
 def user_claims(*rules: MappingRule) -> list[str]:
     """Return the claims that these rules read and that an access token may lack."""
-    names = {claim_names.bare_name(remote.type).lower() for rule in rules for remote in rule.remote}
-    return sorted(names - _TOKEN_CLAIMS)
+    return sorted(_claims(*rules) - _TOKEN_CLAIMS - {BROWSER_CLAIM})
+
+
+def _claims(*rules: MappingRule) -> set[str]:
+    return {claim_names.bare_name(remote.type).lower() for rule in rules for remote in rule.remote}
 
 
 def check(spec: Spec, oidc: Oidc) -> Iterator[Finding]:
@@ -48,7 +54,7 @@ def check(spec: Spec, oidc: Oidc) -> Iterator[Finding]:
             "spec.oidc.oauth2Introspection.tlsVerify: lets an attacker impersonate the provider and approve any token:"
             " remove it, and provide the CA in spec.oidc.caBundleSecretRef"
         )
-    yield from _partial_logins(spec.mappings or ())
+    yield from _partial_logins(spec)
 
 
 def _check_endpoints(oidc: Oidc, endpoints: OidcEndpoints) -> Iterator[FieldError]:
@@ -64,16 +70,30 @@ def _check_endpoints(oidc: Oidc, endpoints: OidcEndpoints) -> Iterator[FieldErro
         yield invalid(path, endpoints.introspection_endpoint, "introspectionEndpoint must use https://")
 
 
-def _partial_logins(rules: tuple[MappingRule, ...]) -> Iterator[str]:
+def _partial_logins(spec: Spec) -> Iterator[str]:
     """Keystone stores the name and the groups of every login, including one that only some rules match."""
-    expected = ", ".join(user_claims(*rules))
+    rules = spec.mappings or ()
+    granting = [rule for rule in rules if any(_lasts_until_next_login(spec, local) for local in rule.local)]
+
     for index, rule in enumerate(rules):
-        names_user = any(local.user for local in rule.local)
-        if expected and names_user and not user_claims(rule):
+        if BROWSER_CLAIM in _claims(rule) or not any(local.user for local in rule.local):
+            continue
+
+        required = user_claims(rule)
+        expected = user_claims(*granting) if required else user_claims(*rules)
+        if missing := [claim for claim in expected if claim not in required]:
             yield (
                 f"spec.mappings[{index}]: also matches a bearer token that lacks the claims of the other rules"
-                f" ({expected}), and that login can rename or demote the user: add one of them to this rule's remote"
+                f" ({', '.join(missing)}), and that login can rename or demote the user, which stops their application"
+                " credentials and grants: append these claims to this rule's remote, and for browsers keep a copy of"
+                f" the rule that has the claim {BROWSER_CLAIM} in their place"
             )
+
+
+def _lasts_until_next_login(spec: Spec, local: MappingLocal) -> bool:
+    if local.group or local.groups or local.group_ids:
+        return True
+    return bool(local.projects or local.projects_json) and revokes_roles(spec.mapping_schema_version or "")
 
 
 def verification(oidc: Oidc, found: Document, secret: str) -> Iterator[str]:
@@ -124,7 +144,7 @@ def _jwt_rules() -> Iterator[apache.Lines]:
 
     refused = (
         "events",  # a logout token
-        "nonce",  # the ID token of a browser login, which appears in logout URLs
+        BROWSER_CLAIM,  # the ID token of a browser login, which appears in logout URLs
         "cnf",  # a token that is bound to a key, whose proof nobody checks here
     )
     yield _expression(f"-z req_novary('Authorization') || ({' && '.join(map(_lacks, refused))})")

@@ -52,6 +52,9 @@ def declared(issuer: str, endpoints: OidcEndpoints) -> Document | Fault:
     """Build a discovery document from explicit endpoints."""
     # List every flow and let `responseType` choose. Without a list, the module warns on every request.
     members: dict[str, Json] = {"issuer": issuer, "response_types_supported": [*FLOWS]}
+    # This is the standard's default, but version 2.4.17 logs an error without it.
+    members["token_endpoint_auth_methods_supported"] = ["client_secret_basic"]
+
     for name in (*_REQUIRED, *_OPTIONAL):
         if value := getattr(endpoints, name):
             members[name] = value

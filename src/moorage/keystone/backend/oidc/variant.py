@@ -355,7 +355,7 @@ def _forward_claims(backend: KeystoneIdentityBackend) -> apache.Lines:
     Apache passes environment variables instead.
     """
     if backend.spec.keystone_ref.is_external:
-        return (*_pass_as_variables(), *_withhold_credentials(), *remote_id_variables.directives(backend.spec))
+        return (*pass_claims_as("environment"), *_withhold_credentials(), *remote_id_variables.directives(backend.spec))
     lines = [apache.directive("RequestHeader", "unset", name) for name in _TOKENS]
     for header in sorted(federation.stripped(backend)):
         if not header.startswith(_PREFIX):
@@ -371,14 +371,14 @@ def _forward_claims(backend: KeystoneIdentityBackend) -> apache.Lines:
     return tuple(lines)
 
 
-def _pass_as_variables() -> apache.Lines:
+def pass_claims_as(place: str) -> apache.Lines:
     """From version 2.4.15, the module turns characters outside Latin-1 into ?, which would merge users.
 
     Earlier versions reject the encoding `none`. OIDCTraceParent was added in the same version.
     """
-    unencoded = apache.directive("OIDCPassClaimsAs", "environment", "none")
+    unencoded = apache.directive("OIDCPassClaimsAs", place, "none")
     return (
-        apache.directive("OIDCPassClaimsAs", "environment"),
+        apache.directive("OIDCPassClaimsAs", place),
         *apache.section("IfDirective", "OIDCTraceParent", (unencoded,)),
     )
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
+from moorage.keystone.backend.oidc.bearer import BROWSER_CLAIM
 from moorage.keystone.backend.sign_on.claim_names import bare_name
 from moorage.keystone.backend.sign_on.sidecar import provider_name
 from moorage.keystone.login.common import backend_steps, project_problem, roles_step, see_status, some
@@ -80,6 +81,8 @@ def _missing_claim(facts: SignOnFacts, step: str, mapped: Mapped) -> Step | None
     keys = []
     for rule in mapped.rules:
         absent = [item for item in rule.remote if not any(item.asserted or ())]
+        if any(bare_name(item.type).lower() == BROWSER_CLAIM for item in absent):
+            continue  # the rule is only for browsers
         if all(item.matched or item in absent for item in rule.remote):
             keys += [item.type for item in absent]
     if not keys:
@@ -87,6 +90,11 @@ def _missing_claim(facts: SignOnFacts, step: str, mapped: Mapped) -> Step | None
 
     names = {bare_name(key).lower() if key.startswith("HTTP_") else bare_name(key) for key in keys}
     message = f"the rules need {some(names)}, and no value arrived"
+    if "groups" in names and isinstance(facts.claims, Mapping) and "groups" in str(facts.claims.get("_claim_names")):
+        message += ": the provider sent only a reference, as Entra ID does for over 200 groups (group overage)"
+        fix = "Have the provider emit only the groups that are assigned to the application"
+        return failed(step, Reason.CLAIM_MISSING, message, fix)
+
     return failed(step, Reason.CLAIM_MISSING, message, _how_to_send(facts, names))
 
 
@@ -96,7 +104,8 @@ def _how_to_send(facts: SignOnFacts, names: set[str]) -> str:
     if oidc is None:
         return f"{check}, that it is released to Keystone, and that spec.saml.attributeAliases has its exact name"
     if facts.is_bearer:
-        return f"{check}, and have the provider add it to access tokens and introspection responses"
+        place = "ID tokens" if oidc.uses_id_token else "access tokens and introspection responses"
+        return f"{check} and that openid_scope is {' '.join(oidc.scopes)}, and have the provider add it to {place}"
     if names.issubset(oidc.scopes):
         return f"{check}, and that it is released to the client {oidc.client_id}"
     return f"{check}. Then add its scope to spec.oidc.scopes (now {' '.join(oidc.scopes)}), or a mapper to the client"

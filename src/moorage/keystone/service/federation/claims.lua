@@ -23,8 +23,9 @@ local function encode(value)
 end
 
 function show(request)
-  if not request.user then
-    return apache2.DECLINED -- another pod handles this login
+  -- Without a user, another pod handles this login. With an empty one, mod_auth_openidc is about to start it.
+  if not request.user or request.user == "" then
+    return apache2.DECLINED
   end
 
   local members = { '    "REMOTE_USER": ' .. quote(request.user) }

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
+from moorage.keystone.backend.oidc.variant import pass_claims_as
 from moorage.keystone.backend.sign_on.sidecar import (
     FOLDER,
     HEALTH_CHECK_PROVIDER,
@@ -142,6 +143,7 @@ def _module(given: ProxyInputs) -> Iterator[str]:
     yield apache.directive("OIDCMetadataDir", f"{FOLDER}/metadata")
     yield apache.directive("OIDCRedirectURI", given.base.prefix + REDIRECT_PATH)
     yield from oidc_settings(given.oidc[0].shared, given.base, given.dashboards)
+    yield from pass_claims_as("both")
     if given.base.scheme == "https":
         yield apache.directive("OIDCXForwardedHeaders", "X-Forwarded-Host", "X-Forwarded-Proto")
     if any(part.authorities for part in given.oidc):
