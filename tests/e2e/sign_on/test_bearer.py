@@ -158,6 +158,7 @@ class TestJwt:
             ({"iss": "urn:other"}, 401),
             ({"exp": None}, 401),
             ({"exp": None, "sub": ""}, 401),
+            ({"sub": ""}, 401),
             ({"exp": 1}, 401),
             ({"events": {"urn:logout": {}}}, 401),
             ({"aud": CLIENT, "nonce": "1"}, 401),

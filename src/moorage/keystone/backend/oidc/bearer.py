@@ -132,9 +132,12 @@ def access_rules(spec: Spec, oidc: Oidc) -> apache.Lines:
     own_client = _all(_expression(_lacks("aud")), _claim("client_id", *oidc.client_ids))
     recipient = _any(_claim("aud", *oidc.audiences), own_client)
 
+    # Version 2.4.17 accepts an empty subject. Before authentication, there is neither a user nor a recipient.
+    subject = _expression(f"-n %{{REMOTE_USER}} || ({_lacks('aud')} && {_lacks('client_id')})")
+
     if not oidc.introspects:
-        return _all(*_jwt_rules(), issuer, recipient)
-    return (*_all(_any(_expression(_lacks("iss")), issuer), recipient), *_default_issuer(spec, oidc.issuer))
+        return _all(subject, *_jwt_rules(), issuer, recipient)
+    return (*_all(subject, _any(_expression(_lacks("iss")), issuer), recipient), *_default_issuer(spec, oidc.issuer))
 
 
 def _jwt_rules() -> Iterator[apache.Lines]:

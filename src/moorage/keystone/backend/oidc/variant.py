@@ -395,7 +395,7 @@ def _withhold_credentials() -> apache.Lines:
 
 _PREFIX: Final = "OIDC-"
 """mod_auth_openidc's claim prefix."""
-_TOKENS: Final = ("Authorization", "OIDC_access_token", "OIDC_access_token_expires")
+_TOKENS: Final = ("Authorization", "OIDC_access_token", "OIDC_access_token_expires", "OIDC_access_token_type")
 
 
 def _require_issuer_and_client(oidc: Oidc) -> apache.Lines:
