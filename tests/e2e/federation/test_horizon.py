@@ -177,6 +177,8 @@ async def test_sign_out_ends_every_session(site: Site, page: Page, provider: str
     await sign_on(page, provider)
     await page.click(".user-name")
     await page.get_by_text("Sign Out").click()
+    if provider == ACME:
+        await page.get_by_role("button", name="Logout").click()
     await page.get_by_text(re.compile("You are logged out|media-types")).first.wait_for()
 
     await page.goto(f"{site.url}/identity/")

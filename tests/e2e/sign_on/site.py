@@ -135,6 +135,7 @@ class Existing(Site):
         self.cloud = cloud = self.stack.enter_context(existing_cloud(self.folder / "cloud", start=False))
         (cloud.settings / "site.conf").write_text(f"{DEBUG}[federation]\ntrusted_dashboard = {DASHBOARD}\n")
         (cloud.settings / "moorage.conf").symlink_to(existing.DIRECTORY / "keystone.conf")
+        (cloud.includes / "00-lua.conf").write_text("LoadModule lua_module /usr/lib/apache2/modules/mod_lua.so\n")
         (cloud.includes / "name.conf").write_text(f"ServerName https://{standalone.GATEWAY}:{self.port}\n")
         (cloud.includes / "moorage.conf").write_text(f"Include {existing.DIRECTORY}/apache.conf\n")
         self._publish(cloud.origin, cloud.url, cloud.password)
