@@ -8,7 +8,7 @@ Importing this file replaces the backend `dogpile.cache.pymemcache`, and keeps i
 the one that the stock backend uses, so both see each other's writes during a rollout.
 """
 
-# mypy: disable-error-code="import-not-found,import-untyped,misc"
+# mypy: disable-error-code="import-not-found,import-untyped,no-untyped-call"
 
 from __future__ import annotations
 
