@@ -19,7 +19,7 @@ DIST ?= dist
 # Debian packages, by purpose. Each target installs only those that it uses.
 APT := tools/debian-packages
 PODS := bubblewrap mmdebstrap
-CEPH := ceph-common ceph-mgr ceph-mon ceph-osd
+CEPH_SERVERS := ceph-common ceph-mgr ceph-mon ceph-osd
 SWIFT := swift swift-proxy swift-account swift-container swift-object python3-keystonemiddleware
 NFS_VM := qemu-system-x86 busybox-static cpio kmod
 DATABASES := mariadb-server postgresql
@@ -31,11 +31,11 @@ JAVA = $(if $(shell command -v java),,default-jre-headless) $(if $(shell command
 NODE := $(if $(shell command -v npm),,npm)
 SIMPLESAMLPHP := php-cgi php-cli php-xml php-mbstring simplesamlphp
 LEMONLDAP := liblemonldap-ng-portal-perl libplack-perl libgd-securityimage-perl libio-string-perl libcrypt-openssl-bignum-perl libimage-magick-perl libstring-random-perl libemail-sender-perl libmime-tools-perl
-TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(UWSGI) $(CEPH) $(SAMBA) $(NODE) $(SIMPLESAMLPHP)
+TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(UWSGI) $(CEPH_SERVERS) $(SAMBA) $(NODE) $(SIMPLESAMLPHP)
 DEMO := $(if $(EXISTING),existing,$(if $(HORIZON),horizon,$(if $(HEAT),heat,$(if $(GLANCE),glance,$(if $(POCKETID),pocketid,$(if $(FEDERATION),federation,$(if $(DELEGATION),delegation,$(if $(CINDER),cinder,ldap))))))))
 DEMO_PACKAGES_ldap := $(PODS) slapd
 DEMO_PACKAGES_active-directory := $(PODS) $(if $(filter 389,$(DIRECTORY)),$(DIRSRV),$(SAMBA))
-DEMO_PACKAGES_cinder := $(PODS) $(CEPH)
+DEMO_PACKAGES_cinder := $(PODS) $(if $(CEPH),,$(CEPH_SERVERS))
 DEMO_PACKAGES_cloud := $(PODS) mariadb-server rabbitmq-server
 DEMO_PACKAGES_delegation := $(PODS)
 DEMO_PACKAGES_existing := $(PODS) slapd mariadb-server memcached apache2-bin $(APACHE_AUTH)
@@ -53,12 +53,12 @@ DEMO_PACKAGES_workload := $(PODS)
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1)
+demo: .venv/.ready  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1, CEPH=20)
 	@$(APT) $(DEMO_PACKAGES_$(DEMO))
 ifneq ($(filter $(DEMO),active-directory adoption cloud existing federation glance heat horizon pocketid sign-on workload),)
 	@$(PY) demos/$(subst -,_,$(DEMO)).py
 else
-	@.venv/bin/moorage demo $(DEMO) $(if $(KEEP),--keep) $(if $(VERBOSE),--verbose)
+	@.venv/bin/moorage demo $(DEMO) $(if $(CEPH),--ceph $(CEPH)) $(if $(KEEP),--keep) $(if $(VERBOSE),--verbose)
 endif
 
 unit: .venv/.ready  ## run the quick, synchronous part of `make test`
@@ -109,14 +109,14 @@ record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.3
 	@$(PYTEST) -m "record and not acceptance" $(or $(TESTS),tests/conformance)
 
 cluster: .venv/.ready  ## test the images and the chart on a real kubelet (needs root; LDAP=1 runs only that part; KEEP=1)
-	@$(APT) mmdebstrap slapd $(if $(LDAP),,$(CEPH) $(JAVA) mariadb-server jq)
+	@$(APT) mmdebstrap slapd $(if $(LDAP),,$(CEPH_SERVERS) $(JAVA) mariadb-server jq)
 	@tools/cluster/run.sh $(TESTS)
 
 images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE, CEPH_SOURCES=FILE)
 	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --ceph-sources="$(CEPH_SOURCES)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
 
 soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-end tests
-	@$(APT) $(PODS) slapd mariadb-server apache2-bin $(CEPH) $(JAVA)
+	@$(APT) $(PODS) slapd mariadb-server apache2-bin $(CEPH_SERVERS) $(JAVA)
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt
 	@$(PY) tools/keycloak.py
 	@$(PY) -m pytest -m "soak and not acceptance" $(or $(TESTS),tests/delegation/soak tests/e2e tests/gate)

@@ -44,6 +44,7 @@ def requested(*arguments):
     [
         ("demo", {*PODS, "slapd"}),
         ("demo CINDER=1", {*PODS, "ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd"}),
+        ("demo DEMO=cinder CEPH=20", PODS),
         ("demo DELEGATION=1", PODS),
         ("demo GLANCE=1", PODS),
         ("demo HORIZON=1", {*PODS, "slapd", "chromium"}),

@@ -30,6 +30,7 @@ EXAMPLES = Path(__file__).parents[2] / "examples"
 CINDER, BACKEND = CINDER_KIND.resource, BACKEND_KIND.resource
 BACKUP_BACKEND = BACKUP_KIND.resource
 KEY = "AQDHlkVoYx3QKRAAk9m6j4QzG8w2yK0hfr9c6g=="
+AES256_KEY = "AgCJZYhqAAAAACAAzN3oJQqLEc18jp4Hl3dbK8N0X2Uzx3PPdMXNmIU6voA="
 
 
 def cephx_key(number):
@@ -76,10 +77,10 @@ class Harness(Cloud):
             backend["spec"][part] = {**backend["spec"].get(part, {}), **value}
         await self.client.create(BACKEND, backend)
 
-    async def add_backup_target(self):
+    async def add_backup_target(self, key=KEY):
         [target] = example("cinder-backends/backup-rbd.yaml")
         target["metadata"]["name"] = "vault"
-        await self.store_key(name=target["spec"]["rbd"]["keySecretRef"]["name"])
+        await self.store_key(key, name=target["spec"]["rbd"]["keySecretRef"]["name"])
         await self.client.create(BACKUP_BACKEND, target)
 
     async def pod_inputs(self):

@@ -5,7 +5,7 @@ import base64
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.cinder.harness import KEY, example
+from tests.cinder.harness import AES256_KEY, KEY, example
 from tests.keystone.folders import CASES, cases, compare, plain, text
 
 from moorage.app.projected import concealed
@@ -17,8 +17,6 @@ from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault
 from moorage.render.bundle import Bundle
 from moorage.runtime.manifests.offline import lint
-
-AES256_KEY = "AgCJZYhqAAAAACAAzN3oJQqLEc18jp4Hl3dbK8N0X2Uzx3PPdMXNmIU6voA="
 
 
 @pytest.mark.parametrize("folder", cases(CASES / "cinder-backend" / "render"))

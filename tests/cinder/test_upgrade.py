@@ -1,7 +1,7 @@
 """A new image is tested first, pauses on a service that it breaks, and can be reverted."""
 
 import pytest
-from tests.cinder.harness import BACKUP_BACKEND, CINDER, deployed, with_storage
+from tests.cinder.harness import AES256_KEY, BACKUP_BACKEND, CINDER, deployed, with_storage
 from tests.keystone.service.harness import rolled_out_status
 
 from moorage.cinder.workload.baseline import baseline_of
@@ -85,6 +85,20 @@ async def test_rejected_image_and_its_revert_change_nothing(harness, tag):
     await declare(harness, OLD)
     await assert_settled(harness, OLD)
     assert {name for _, _, name in harness.writes} == {TRIAL}
+
+
+@pytest.mark.parametrize("user", ["volume", "backup"])
+async def test_trial_covers_aes256k_keys(tmp_path, user):
+    async with deployed(tmp_path) as harness:
+        await harness.store_key(AES256_KEY)
+        await (harness.attach("rbd-a", "rbd") if user == "volume" else harness.add_backup_target(AES256_KEY))
+        await harness.drive()
+
+        harness.failing.add(TRIAL)
+        await declare(harness, PATCHED)
+
+        command = (await harness.get(JOB, TRIAL))["spec"]["template"]["spec"]["containers"][0]["command"]
+        assert command[-2:] == [f"RBD {user}", "aes256k"]
 
 
 @pytest.mark.parametrize("is_forced", [False, True])

@@ -35,6 +35,11 @@ def test_doctor_reports_everything_with_one_install_command(bare, tmp_path):
     assert "bubblewrap mmdebstrap" in json.loads(result.stdout)["installCommand"]
 
 
+def test_only_the_cinder_demo_takes_a_ceph_release(tmp_path, bare):
+    result = run_moorage(["demo", "--ceph", "20"], tmp_path, env=bare)
+    assert "moorage demo cinder --ceph 20" in result.stderr
+
+
 @pytest.mark.parametrize("demo", prerequisites.DEMO_IMAGES)
 def test_a_demo_refuses_before_any_work(demo, bare, tmp_path):
     result = run_moorage(["demo", demo], tmp_path, env=bare)

@@ -10,6 +10,7 @@ import pytest
 import yaml
 from hypothesis import given
 from hypothesis import strategies as st
+from tests.cinder.harness import AES256_KEY
 from tests.export.manifests import (
     BIND_PASSWORD,
     HORIZON_FILES,
@@ -256,6 +257,14 @@ def test_first_steps_say_what_is_replaced(tmp_path, layout):
     first = steps[: steps.index("Apply the manifests")]
     subjects = ("--current", "OIDCProviderMetadataURL", "/websso/openid", "sso_callback_template", "active-active")
     assert [subject for subject in subjects if subject not in first] == []
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_aes256k_key_is_exported_with_a_precaution(tmp_path, layout):
+    result = export(tmp_path, rbd(key=AES256_KEY), layout)
+
+    assert [step for step in result.report["steps"] if "aes256k" in step]
+    assert AES256_KEY not in str(result.report)
 
 
 def test_plain_ceph_files_reach_cinder_backup(tmp_path):

@@ -21,7 +21,7 @@ five minutes, and some refused logins look like an unreachable monitor."""
 _HEADER: Final = struct.Struct("<HIIH")
 """A key's type, creation time in seconds and nanoseconds, and length."""
 _LENGTHS: Final = {1: 16, 2: 32}
-"""Key lengths by type: AES, and AES-256 since Ceph 20.2.4. Later types only have to be consistent."""
+"""Key lengths by type: aes and aes256k. Later types only have to be consistent."""
 
 
 def read_key(secret: JsonObject | None, name: str) -> SecretText | SecretFault:
@@ -96,6 +96,11 @@ def monitors_in(config: str) -> tuple[str, ...]:
 def is_same_key(keyring: bytes, other: bytes) -> bool:
     """Compare two rendered keyrings, whatever their users."""
     return keyring.partition(b"\n")[2] == other.partition(b"\n")[2]
+
+
+def has_aes256k_key(keyring: bytes) -> bool:
+    """The first byte of a key is its type, so it shows in the base64 text of a rendered keyring."""
+    return b"key = Ag" in keyring
 
 
 def keyring_file(user: str, key: SecretText) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from importlib import import_module
 
 import click
@@ -13,7 +14,8 @@ DEMOS = ("ldap", "cinder", "delegation")
 @click.argument("name", type=click.Choice(DEMOS), default="ldap", help="The demo to run.")
 @click.option("--keep", is_flag=True, help="Leave the servers running until Ctrl-C, and print commands to try.")
 @click.option("--verbose", "-v", is_flag=True, help="Also show each change of a condition.")
-def command(name: str, keep: bool, verbose: bool) -> None:
+@click.option("--ceph", type=click.Choice(["20"]), help="Run the cinder demo on this Ceph release, not the host's.")
+def command(name: str, keep: bool, verbose: bool, ceph: str | None) -> None:
     """Run a demo with real servers on this machine.
 
     \b
@@ -28,5 +30,9 @@ def command(name: str, keep: bool, verbose: bool) -> None:
     from moorage.app.machine.prerequisites import require_demo
     from moorage.demo.runner import run_demo
 
-    require_demo(name)
-    run_demo(import_module(f"moorage.demo.{name}").run, keep=keep, verbose=verbose)
+    if ceph and name != "cinder":
+        raise click.UsageError(f"--ceph applies only to the cinder demo. Run `moorage demo cinder --ceph {ceph}`.")
+
+    require_demo(name, ceph_20=bool(ceph))
+    story = import_module(f"moorage.demo.{name}").run
+    run_demo(partial(story, ceph_20=True) if ceph else story, keep=keep, verbose=verbose)

@@ -6,20 +6,21 @@ import asyncio
 import contextlib
 import json
 import os
+import shlex
 import sys
 import textwrap
 from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.app.cluster import kind_named
-from moorage.app.machine.prerequisites import DEMO_IMAGES
+from moorage.app.machine.prerequisites import CEPH_20_IMAGES, DEMO_IMAGES
 from moorage.core.meta import Key
 from moorage.demo.cloud import SPACE, TIMEOUT, Cloud, read_example
 from moorage.demo.console import Console
 from moorage.demo.machine import build_images, machine
 from moorage.demo.openstack import Session, log_in_as_admin
 from moorage.demo.runner import exports
-from moorage.demo.servers.ceph import Ceph, ceph
+from moorage.demo.servers.ceph import CEPH_20, Ceph, ceph
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 
@@ -41,19 +42,30 @@ _COMMANDS = (
 )
 
 
-async def run(console: Console, folder: Path, keep: bool) -> None:
-    await build_images(console, DEMO_IMAGES["cinder"])
+async def run(console: Console, folder: Path, keep: bool, *, ceph_20: bool = False) -> None:
+    await build_images(console, CEPH_20_IMAGES if ceph_20 else DEMO_IMAGES["cinder"])
+    manifests = read_example("cinder")
+
+    if ceph_20:
+        console.step("Install Ceph 20 from Debian testing in the image cache, unless it is there")
+        await CEPH_20.build()
+        [cinder] = [item for item in manifests if item["kind"] == "Cinder"]
+        cinder["spec"]["image"]["tag"] += "-ceph20"
+
     async with contextlib.AsyncExitStack() as stack:
         console.step("Start Ceph, and Moorage in one-machine mode")
-        cluster = stack.enter_context(ceph(folder / "ceph"))
+        cluster = stack.enter_context(ceph(folder / "ceph", suite=CEPH_20 if ceph_20 else None))
         cluster.create_pool(POOL)
         key = cluster.create_user(USER, POOL)
         console.result(f"monitor {cluster.monitor}, pool {POOL}, user client.{USER}")
+        if ceph_20:
+            console.expect(cluster.key_types() == ["aes256k"], "the monitor allows only aes256k keys")
+
         kubeconfig = await stack.enter_async_context(machine(console, folder / "data"))
         cloud = Cloud(await stack.enter_async_context(Client(load_kubeconfig(str(kubeconfig)))), console)
 
         console.step("Deploy MariaDB, RabbitMQ, Keystone and Cinder")
-        await cloud.apply(*read_example("cinder"))
+        await cloud.apply(*manifests)
         await cloud.wait(CINDERS, CINDER, "Ready")
         api = (await log_in_as_admin(await cloud.address())).at(await cloud.address("cinder", 8776))
         console.result(f"Cinder is ready at {api.url}")
@@ -65,7 +77,8 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         await demo.explain_failure(folder)
         await demo.rotate_key()
         if keep:
-            await console.keep_running([*exports(KUBECONFIG=kubeconfig, CEPH_CONF=cluster.conf), *_COMMANDS])
+            tools = [f'export PATH={shlex.quote(str(cluster.write_tools()))}:"$PATH"'] if ceph_20 else []
+            await console.keep_running([*exports(KUBECONFIG=kubeconfig, CEPH_CONF=cluster.conf), *tools, *_COMMANDS])
         await demo.detach()
 
 

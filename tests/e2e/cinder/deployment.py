@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import yaml
+from tests.e2e.cinder.ceph_releases import DEFAULT
 from tests.e2e.cloud import Cloud, cloud, condition, holds
 from tests.e2e.example import QUICK
 from tests.e2e.one_machine.machine import Machine, machine
@@ -20,7 +21,7 @@ from moorage.app.cluster import resource_of
 from moorage.cinder.types.backend import KIND as BACKEND_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
 from moorage.core.secret_data import secret_data
-from moorage.demo.servers.ceph import Ceph, ceph
+from moorage.demo.servers.ceph import Ceph
 from moorage.kube import resources
 from moorage.runtime.projection import rolled_out
 
@@ -146,15 +147,16 @@ async def _deploy(deployment, spec):
 
 
 @contextlib.contextmanager
-def deployed(folder, *arguments, **spec):
+def deployed(folder, *arguments, pair=DEFAULT, **spec):
     """`arguments` go to `moorage up`, and `spec` to the Cinder."""
+    spec.setdefault("image", {"repository": "moorage/cinder", "tag": pair.tag})
     mounts = []
     for name in EXPORTS:
         export = folder / "exports" / name
         export.mkdir(parents=True)
         export.chmod(0o777)
         mounts += ["--nfs-mount", f"{NFS_SERVER}:/{name}={export}"]
-    with ceph(folder / "ceph") as storage, machine(folder, *mounts, *arguments) as up:
+    with pair.server(folder / "ceph") as storage, machine(folder, *mounts, *arguments) as up:
         deployment = CinderDeployment(folder, up.kubeconfig, storage, machine=up)
         asyncio.run(_deploy(deployment, spec))
         yield deployment

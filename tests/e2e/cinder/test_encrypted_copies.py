@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 from tests.e2e.cinder.deployment import CINDER, FIXED_KEY, LUKS, NFS_SERVER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes, backup_target
 from tests.e2e.cloud import holds
@@ -13,15 +14,15 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)
 BACKENDS = ("fast", "slow", "nfs-a", "nfs-b")
 
 
-@pytest.fixture(scope="module")
-def volumes(tmp_path_factory):
+@pytest.fixture(scope="module", params=[DEFAULT, CURRENT], ids=str)
+def volumes(request, tmp_path_factory):
     async def attach(found):
         async with session(found.deployment) as api:
             await found.attach(api, *BACKENDS)
             await api.until(CINDER, "cinder", holds("Ready"))
 
     spec = {"extraConfig": FIXED_KEY, "volume": {"migrateTo": ["NFS", "RBD"]}}
-    with deployed(tmp_path_factory.mktemp("cinder"), **spec) as running:
+    with deployed(tmp_path_factory.mktemp("cinder"), pair=request.param, **spec) as running:
         running.openstack("quota", "set", "--volumes", "100", "admin")  # the tests keep their volumes
         asyncio.run(attach(Volumes(running)))
 

@@ -1,42 +1,49 @@
 """Each release's real code with and without Moorage's guards. The controls show when a guard can be removed."""
 
-import asyncio
 import json
 import shutil
 from pathlib import Path
 
 import pytest
+from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT, NEWER_CLIENT
 from tests.e2e.cinder.image_python import python
 from tests.real.environments import UV, run
-
-from moorage.app.machine.run import IMAGES
-from moorage.demo.servers.ceph import ceph
-from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
 HERE = Path(__file__).parent
 SEARCH_PATH = 'import sys; sys.path[:0] = ["/mnt/release", "/mnt", "/opt"]\n'
 OLDER = {"28.0.0": "1cd127a4618327e1d23b21b98d623f9c4670326b929d7d84b07e906d19ffbe24"}
 """The hash of each older release's wheel. It runs on the libraries of the image."""
+VARIANTS = [(release, DEFAULT) for release in OLDER] + [("29.0.0", pair) for pair in (DEFAULT, CURRENT, NEWER_CLIENT)]
 SHRINKING = ("extend to 2", "clone", "full copy", "from a snapshot")
 HARMLESS = {"extend to 3": [3, True], "extend to 4": [4, True], "revert": [3, True]}
 
 
-@pytest.fixture(scope="module")
-def ceph_conf(tmp_path_factory):
-    with ceph(tmp_path_factory.mktemp("ceph")) as cluster:
-        cluster.create_pool("volumes")
-        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {cluster.create_user('cinder', 'volumes')}\n"
-
-
-@pytest.fixture(scope="module", params=[*OLDER, "29.0.0"])
-def release(request):
+@pytest.fixture(scope="module", params=VARIANTS, ids="{0[0]}-{0[1]}".format)
+def variant(request):
     return request.param
 
 
 @pytest.fixture(scope="module")
-def outcomes(release, ceph_conf, tmp_path_factory):
-    image = asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare("moorage/cinder"))
+def pair(variant):
+    return variant[1]
+
+
+@pytest.fixture(scope="module")
+def ceph_conf(pair, tmp_path_factory):
+    with pair.server(tmp_path_factory.mktemp("ceph")) as cluster:
+        cluster.create_pool("volumes")
+        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {cluster.create_user('cinder', 'volumes')}\n"
+
+
+@pytest.fixture(scope="module")
+def release(variant):
+    return variant[0]
+
+
+@pytest.fixture(scope="module")
+def outcomes(release, pair, ceph_conf, tmp_path_factory):
+    root = pair.image_root()
     folder = tmp_path_factory.mktemp("cinder")
     (folder / "ceph").mkdir()
     (folder / "ceph" / "ceph.conf").write_text(ceph_conf)
@@ -48,7 +55,7 @@ def outcomes(release, ceph_conf, tmp_path_factory):
         run(UV, "pip", "install", "--target", folder / "release", "--no-deps", "--require-hashes", "-r", lock)
 
     def of_mode(mode, script="outdated_sizes.py"):
-        result = python(image.root, folder, "-c", SEARCH_PATH + (HERE / script).read_text(), mode)
+        result = python(root, folder, "-c", SEARCH_PATH + (HERE / script).read_text(), mode)
         assert result.returncode == 0, result.stderr
 
         found = json.loads(result.stdout)

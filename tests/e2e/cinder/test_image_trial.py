@@ -7,6 +7,7 @@ import sqlite3
 import subprocess
 
 import pytest
+from tests.e2e.cinder import ceph_releases
 from tests.e2e.cinder.image_python import python
 from tests.e2e.cinder.other_images import CURRENT, NAME, PREVIOUS, WITHOUT_CEPH, variant
 
@@ -15,6 +16,7 @@ from moorage.cinder.scripts.try_image import DRIVERS
 from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
+CEPH_20 = ceph_releases.CURRENT
 SERVICE = "INSERT INTO services (binary, deleted, report_count, rpc_current_version, object_current_version) VALUES"
 
 
@@ -22,7 +24,9 @@ SERVICE = "INSERT INTO services (binary, deleted, report_count, rpc_current_vers
 def images(tmp_path_factory):
     folder = tmp_path_factory.mktemp("recipes")
     current = asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare(NAME)).root
-    return {CURRENT: current} | {tag: variant(folder, tag) for tag in (PREVIOUS, WITHOUT_CEPH)}
+    return {CURRENT: current, CEPH_20.tag: CEPH_20.image_root()} | {
+        tag: variant(folder, tag) for tag in (PREVIOUS, WITHOUT_CEPH)
+    }
 
 
 @pytest.fixture(scope="module")
@@ -55,6 +59,11 @@ def objection(images, schema, tmp_path, monkeypatch):
 @pytest.mark.parametrize("tag", [PREVIOUS, CURRENT])
 def test_complete_image_passes(objection, tag):
     assert objection(tag, *DRIVERS, sql=f"{SERVICE} ('cinder-volume', 0, 1, '3.9', '1.38')") is None
+
+
+def test_aes256k_keys_need_a_new_client(objection):
+    assert objection(CEPH_20.tag, *DRIVERS, "aes256k") is None
+    assert CEPH_20.tag in objection(CURRENT, "aes256k")
 
 
 def test_only_drivers_in_use_count(objection):

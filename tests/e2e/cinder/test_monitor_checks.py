@@ -1,23 +1,21 @@
 """The monitor's checks and the key test, in the Cinder image against real Ceph and RabbitMQ."""
 
-import asyncio
 import json
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT, NEWER_SERVER
 from tests.e2e.cinder.image_python import python
 from tests.real.certificates import Authority
 from tests.real.ports import free_port
 from tests.real.process import poll
 from tests.real.rabbitmq import rabbitmq
 
-from moorage.app.machine.run import IMAGES
 from moorage.cinder import ceph as files
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.secret import SecretText
-from moorage.demo.servers.ceph import Ceph, ceph
-from moorage.node.images.store import ImageStore, default_cache
+from moorage.demo.servers.ceph import Ceph
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
 WRONG = "AQAAAAAAAAAAABAAAAECAwQFBgcICQoLDA0ODw=="
@@ -78,14 +76,19 @@ class Pod:
         (self.folder / directory / keyring).write_text(files.keyring_file(name, SecretText(key)))
 
 
-@pytest.fixture(scope="module")
-def root():
-    return asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare("moorage/cinder")).root
+@pytest.fixture(scope="module", params=[DEFAULT, CURRENT], ids=str)
+def pair(request):
+    return request.param
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    with ceph(tmp_path_factory.mktemp("ceph")) as running:
+def root(pair):
+    return pair.image_root()
+
+
+@pytest.fixture(scope="module")
+def cluster(pair, tmp_path_factory):
+    with pair.server(tmp_path_factory.mktemp("ceph")) as running:
         yield running
 
 
@@ -140,6 +143,26 @@ def test_wrong_key_is_not_taken_for_an_outage(cluster, pod, monitors):
     pod.create("mistyped")
     found = pod.check("mistyped", WRONG, [monitor.format(cluster.address) for monitor in monitors])
     assert found["reason"] == "CephAuthenticationFailed"
+
+
+def test_causes_name_the_key_type(tmp_path):
+    with NEWER_SERVER.server(tmp_path / "server") as cluster:
+        old_client = Pod(cluster, DEFAULT.image_root(), tmp_path)
+        new_client = Pod(cluster, CURRENT.image_root(), tmp_path)
+        aes = old_client.create("typed")
+        aes256k = cluster.run("ceph-authtool", "--gen-print-key").strip()
+
+        held = old_client.test_key("typed", aes256k, aes)
+        assert held.returncode == 230
+        assert "type aes256k" in held.stderr.splitlines()[-1]
+        assert aes256k not in held.stdout + held.stderr
+        assert CURRENT.tag in old_client.check("typed", aes256k)["message"]
+        assert "aes" not in new_client.check("typed", aes256k)["message"]
+
+        for setting in ("auth_preferred_cipher", "auth_allowed_ciphers"):
+            cluster.run("ceph", "mon", "set", setting, "aes256k")
+        for client in (old_client, new_client):
+            assert "auth_allowed_ciphers" in client.check("typed", aes)["message"]
 
 
 def test_new_and_running_keys_are_reported(cluster, pod):

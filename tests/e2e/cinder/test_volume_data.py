@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 from tests.e2e.cinder.deployment import CINDER, NFS_SERVER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes, backup_target
 from tests.e2e.cloud import condition, holds
@@ -15,13 +16,13 @@ BACKUP_BACKEND = KIND.resource
 BACKENDS = ("fast", "slow", "other", "nfs-a")
 
 
-@pytest.fixture(scope="module")
-def volumes(tmp_path_factory):
+@pytest.fixture(scope="module", params=[DEFAULT, CURRENT], ids=str)
+def volumes(request, tmp_path_factory):
     async def attach(found):
         async with session(found.deployment) as api:
             await found.attach(api, *BACKENDS)
 
-    with deployed(tmp_path_factory.mktemp("cinder")) as running:
+    with deployed(tmp_path_factory.mktemp("cinder"), pair=request.param) as running:
         running.openstack("quota", "set", "--volumes", "100", "admin")  # the tests keep their volumes
         asyncio.run(attach(Volumes(running)))
         yield Volumes(running)

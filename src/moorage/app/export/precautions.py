@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from moorage.cinder.ceph import has_aes256k_key
 from moorage.cinder.export import CephFiles, VolumeBackend
 from moorage.keystone.backend.sign_on.sidecar import REDIRECT_PATH, global_websso_path
 from moorage.keystone.export import Identity
@@ -78,8 +79,12 @@ def _volumes(backends: Sequence[VolumeBackend], layout: str) -> Iterator[Step]:
     names = ", ".join(backend.name for backend in backends)
     yield Step(f"Check that no other Cinder backend has one of these names, because the export replaces it: {names}.")
 
-    for name in sorted({item.storage.keyring_name for item in backends if isinstance(item.storage, CephFiles)}):
+    pools = [item.storage for item in backends if isinstance(item.storage, CephFiles)]
+    for name in sorted({pool.keyring_name for pool in pools}):
         yield Step(f"If the cloud already has {name} with another key, set spec.rbd.clusterName and export again.")
+
+    if any(has_aes256k_key(pool.keyring.encode()) for pool in pools):
+        yield Step("Check that Cinder and the hypervisors have Ceph 19.2.6, 20.2.4 or later, to read aes256k keys.")
 
     if shares := ", ".join(item.name for item in backends if not isinstance(item.storage, CephFiles)):
         yield Step(

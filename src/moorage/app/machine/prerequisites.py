@@ -29,6 +29,7 @@ DEMO_IMAGES = {
     "cinder": ("moorage/keystone", "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0"),
     "delegation": ("moorage/keystone",),
 }
+CEPH_20_IMAGES = tuple(name.replace("/cinder", "/cinder:29.0.0-ceph20") for name in DEMO_IMAGES["cinder"])
 _DEMO_PROGRAMS = {
     "ldap": {"/usr/sbin/slapd": "slapd"},
     "cinder": {
@@ -71,9 +72,11 @@ def image_ages() -> Iterator[Check]:
             yield Check(recipe.reference, True, f"built {format_age(age)} ago from Debian {recipe.file.suite}{advice}")
 
 
-def check_demo(demo: str) -> list[Check]:
-    missing, data_space = unbuilt(DEMO_IMAGES[demo]), _GIB if demo == "cinder" else _GIB // 4
-    return _checks(missing, _DEMO_PROGRAMS.get(demo, {}), len(missing), Path(tempfile.gettempdir()), data_space)
+def check_demo(demo: str, *, ceph_20: bool = False) -> list[Check]:
+    missing = unbuilt(CEPH_20_IMAGES if ceph_20 else DEMO_IMAGES[demo])
+    programs = {} if ceph_20 else _DEMO_PROGRAMS.get(demo, {})
+    data_space = _GIB if demo == "cinder" else _GIB // 4
+    return _checks(missing, programs, len(missing), Path(tempfile.gettempdir()), data_space)
 
 
 def unbuilt(names: Sequence[str]) -> list[LoadedRecipe]:
@@ -98,8 +101,8 @@ def describe_missing(checks: Sequence[Check]) -> str:
     return "\n".join(lines)
 
 
-def require_demo(demo: str) -> None:
-    if missing := describe_missing(check_demo(demo)):
+def require_demo(demo: str, *, ceph_20: bool = False) -> None:
+    if missing := describe_missing(check_demo(demo, ceph_20=ceph_20)):
         raise ExternalError(f"the {demo} demo is missing prerequisites:\n{missing}")
 
 

@@ -6,9 +6,11 @@ import argparse
 import contextlib
 import errno
 import json
+import re
 import socket
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
@@ -17,11 +19,14 @@ else:
     from faults import TIMEOUT, Facts, Fault, Full
 
 KEY_REJECTED = "CephAuthenticationFailed"
+NEWER_IMAGE = "an image with Ceph 19.2.6, 20.2.4 or later, such as moorage/cinder:29.0.0-ceph20"
 PROBE_OBJECT = "moorage_probe"
 """A plain RADOS object. RBD and Cinder list images from `rbd_directory`, so they never see it."""
 _DENIED = (errno.EACCES, errno.EPERM)
 _PORTS = {"v2": 3300, "v1": 6789}
 _SINGLE_TIMEOUT = 3
+_KEY_TYPES = {"AQ": "aes", "Ag": "aes256k"}
+"""The first byte of a key is its type, so it shows in the base64 text."""
 
 
 def check_rbd(options: argparse.Namespace) -> Facts:
@@ -58,13 +63,21 @@ def connect(user: str, field: str, conffile: str, cluster: str = "ceph", **setti
 
     client = new_client(TIMEOUT)
     monitors = client.conf_get("mon_host")
+    keyring = client.conf_get("keyring")
+
     code = _connection_error(client)
     if code == errno.ETIMEDOUT:
         # librados tries several addresses at once, and hides a rejection for as long as any of them is silent.
         singles = (new_client(_SINGLE_TIMEOUT, mon_host=address) for address in _listening(monitors))
         code = errno.EACCES if any(map(_is_rejected, singles)) else code
+
+    if code in _DENIED:
+        raise _rejected_key(user, _key_type(keyring))
+    if code == errno.EIO:
+        raise _unreadable_key(user, _key_type(keyring))
     if code is not None:
-        raise _connection_fault(code, user, monitors, field)
+        raise _connection_fault(code, monitors, field)
+
     try:
         yield client
     finally:
@@ -116,13 +129,32 @@ def _write_probe(pool: Any) -> None:
         pool.remove_object(PROBE_OBJECT)
 
 
-def _connection_fault(code: int, user: str, monitors: str, field: str) -> Fault:
-    if code in _DENIED:
-        fix = f"compare userKey in the key Secret with `ceph auth get-key client.{user}`"
-        return Fault(KEY_REJECTED, f"Ceph rejects the key of client.{user}; {fix}")
-    if code == errno.EIO:
-        fix = "use an image with a newer Ceph client, or an older key type"
-        return Fault(KEY_REJECTED, f"the image's Ceph client cannot read the key of client.{user}; {fix}")
+def _key_type(keyring: str) -> str | None:
+    try:
+        start = re.search(r"key = (..)", Path(keyring).read_text())
+    except OSError:
+        return None
+    return _KEY_TYPES.get(start[1]) if start else None
+
+
+def _rejected_key(user: str, key_type: str | None) -> Fault:
+    """A monitor responds to a forbidden key type as it does to a wrong key."""
+    fix = f"compare userKey in the key Secret with `ceph auth get-key client.{user}`"
+    if key_type == "aes":
+        fix += ". If auth_allowed_ciphers in `ceph mon dump` lacks this key's type, aes, change to an aes256k key"
+
+    return Fault(KEY_REJECTED, f"Ceph rejects the key of client.{user}; {fix}")
+
+
+def _unreadable_key(user: str, key_type: str | None) -> Fault:
+    problem = f"the image's Ceph client cannot read the key of client.{user}"
+    if key_type == "aes256k":
+        return Fault(KEY_REJECTED, f"{problem}, which has type aes256k; set the Cinder's spec.image to {NEWER_IMAGE}")
+
+    return Fault(KEY_REJECTED, f"{problem}; use an image with a newer Ceph client")
+
+
+def _connection_fault(code: int, monitors: str, field: str) -> Fault:
     problem = "do not respond" if code == errno.ETIMEDOUT else "cannot be resolved or reached"
     return Fault("CephMonitorsUnreachable", f"the Ceph monitors {monitors} {problem}; check them and {field}.networks")
 

@@ -1,16 +1,22 @@
 """Exit with the cause if this image must not replace the running one. It only reads the database.
 
-Usage: try_image.py CONFIG_FILE [DRIVER...], where each driver is a key of DRIVERS.
+Usage: try_image.py CONFIG_FILE [NEED...], where each need is a key of DRIVERS, or the Ceph key type aes256k.
 """
 
 from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 import sys
 from collections.abc import Iterator
 from importlib import import_module
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+if TYPE_CHECKING or __package__:
+    from .monitor_ceph import NEWER_IMAGE
+else:
+    from monitor_ceph import NEWER_IMAGE
 
 
 class Driver(NamedTuple):
@@ -40,6 +46,17 @@ def driver_faults(name: str) -> Iterator[str]:
     for program in DRIVERS[name].programs:
         if shutil.which(program) is None:
             yield f"the {name} driver needs the program {program}"
+
+
+def key_faults(key_type: str) -> Iterator[str]:
+    """Try the type, because distributions backport it to older versions."""
+    tool = shutil.which("ceph-authtool")
+    if tool is None:  # Cinder does not need it
+        return
+
+    argv = [tool, "--gen-print-key", "--key-type", key_type]
+    if subprocess.run(argv, capture_output=True, check=False).returncode:  # noqa: S603 - fixed arguments
+        yield f"its Ceph client cannot read the {key_type} keys in use; choose {NEWER_IMAGE}"
 
 
 def scheduler_faults(conf: Any) -> Iterator[str]:
@@ -97,14 +114,14 @@ def database_faults() -> Iterator[str]:
     yield from version_faults(services)
 
 
-def faults(config_file: str, *drivers: str) -> Iterator[str]:
+def faults(config_file: str, *needs: str) -> Iterator[str]:
     volume = import_module("cinder.cmd.volume")  # first, because it prepares the threading library
     volume.objects.register_all()
     volume.CONF(["--config-file", config_file], project="cinder")
 
     yield from database_faults()
-    for name in drivers:
-        yield from driver_faults(name)
+    for name in needs:
+        yield from driver_faults(name) if name in DRIVERS else key_faults(name)
     yield from scheduler_faults(volume.CONF)
 
 

@@ -121,7 +121,8 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
     )
     migrates = bool(cinder.spec.volume.migrate_to)
-    mounted = _mounted_files(ctx, cinder, backends) if target or migrates or cinder.spec.network_policy else {}
+    needs_files = target or migrates or candidate or cinder.spec.network_policy
+    mounted = _mounted_files(ctx, cinder, backends) if needs_files else {}
     secrets = _secrets(ctx, cinder, target)
 
     transport = ctx.cache.get(SECRET, key._replace(name=f"{key.name}-{TRANSPORT_SECRET}"))

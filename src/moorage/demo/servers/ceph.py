@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import platform
+import shlex
 import signal
 import subprocess
 import uuid
@@ -15,7 +17,10 @@ from typing import Any
 
 from moorage.demo.servers.ports import free_address, holds
 from moorage.demo.servers.process import Command, Process
+from moorage.demo.servers.suite import Suite
 
+CEPH_20 = Suite("forky", ("ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd"))
+"""A new monitor of this release allows only keys of type aes256k."""
 PORT = 3300
 """The monitor uses the standard port on a loopback address of its own.
 
@@ -87,6 +92,8 @@ class Ceph:
     fsid: str = field(default_factory=lambda: str(uuid.uuid4()))
     host: str = "127.0.0.1"
     """The address of the OSD and the manager."""
+    suite: Suite | None = None
+    """The source of the programs, if not the host."""
     _daemons: dict[str, Process] = field(default_factory=dict)
 
     @property
@@ -98,9 +105,23 @@ class Ceph:
         """The administrator's ceph.conf, for `CEPH_CONF` or `ceph --conf`."""
         return self.folder / "ceph.conf"
 
+    def write_tools(self) -> Path:
+        """Return a directory for PATH, with the administrator's commands in the cluster's own release."""
+        folder = self.folder / "bin"
+        folder.mkdir(exist_ok=True)
+
+        for name in ("ceph", "ceph-authtool", "rados", "rbd"):
+            command = shlex.join(self._argv(f"/usr/bin/{name}"))
+            (folder / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+            (folder / name).chmod(0o755)
+
+        return folder
+
     def run(self, *argv: str | Path) -> str:
         """Run a Ceph program, such as `ceph` or `rbd`, as the administrator and return its output."""
-        result = subprocess.run(argv, env=self._environment, capture_output=True, text=True, check=False, timeout=LIMIT)
+        result = subprocess.run(
+            self._argv(*argv), env=self._environment, capture_output=True, text=True, check=False, timeout=LIMIT
+        )
         if result.returncode:
             raise RuntimeError(f"{' '.join(map(str, argv))} exited with {result.returncode}\n{result.stderr[-3000:]}")
         return result.stdout
@@ -126,6 +147,10 @@ class Ceph:
         keyring.write_text(keyring.read_text().replace(self.key(name), key))
         self.run("ceph", "auth", "import", "-i", keyring)
         return key
+
+    def key_types(self) -> list[str]:
+        """The types that the monitor allows. Needs Ceph 20."""
+        return [cipher["name"] for cipher in self._query("mon", "dump")["auth_allowed_ciphers"]]
 
     def images(self, pool: str) -> list[str]:
         return sorted(json.loads(self.run("rbd", "ls", "--format", "json", pool)))
@@ -182,9 +207,16 @@ class Ceph:
     def _environment(self) -> dict[str, str]:
         return {"PATH": os.defpath, "CEPH_CONF": str(self.conf)}
 
+    def _argv(self, *argv: str | Path) -> list[str]:
+        return self.suite.argv(*argv) if self.suite else [*map(str, argv)]
+
     def _start(self, kind: str, name: str) -> Process:
         argv = [f"ceph-{kind}", "-i", name, "--foreground"]
-        self._daemons[kind] = Command(kind, argv, self.folder, self._environment, signal.SIGKILL).start()
+        if self.suite:  # Debian's Ceph 20 has a relative default, which works only from the root directory
+            argv.append(f"--osd-class-dir=/usr/lib/{platform.machine()}-linux-gnu/rados-classes")
+
+        command = Command(kind, argv, self.folder, self._environment, signal.SIGKILL)
+        self._daemons[kind] = self.suite.start(command) if self.suite else command.start()
         return self._daemons[kind]
 
     def _query(self, *words: str) -> Any:
@@ -195,9 +227,9 @@ class Ceph:
 
 
 @contextmanager
-def ceph(folder: Path, *, host: str = "") -> Iterator[Ceph]:
+def ceph(folder: Path, *, host: str = "", suite: Suite | None = None) -> Iterator[Ceph]:
     """Serve an empty cluster with 20 GiB of thin capacity, on `host` or on loopback."""
-    cluster = Ceph(folder, address=host, host=host) if host else Ceph(folder)
+    cluster = Ceph(folder, address=host, host=host, suite=suite) if host else Ceph(folder, suite=suite)
     try:
         cluster.create()
         yield cluster

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Final
 
+from moorage.cinder.ceph import has_aes256k_key
+from moorage.cinder.service.backup import BackupFiles
+from moorage.cinder.service.backup_change import access_to
 from moorage.cinder.service.manifests import DB_SYNC
 from moorage.cinder.service.render import SharedObjects
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
@@ -22,6 +26,7 @@ from .candidate import TRIAL, Candidate
 
 TESTING: Final = "TestingImage"
 _NO_DRIVER: Final = "ImageMissingDriverDependencies"
+_KEY_FAILS: Final = "CephAuthenticationFailed"
 
 
 def next_step(state: CinderState, candidate: Candidate) -> Plan | Waiting:
@@ -73,10 +78,24 @@ def _advance(state: CinderState, candidate: Candidate) -> Step:
 
 def _job(state: CinderState, candidate: Candidate) -> JsonObject:
     template = pods.manage_template(state.cinder, state.with_image(candidate.image).baseline, ())
-    command = pods.script("try_image.py", pods.CONFIG_FILE, *_drivers(state))
+    key_types = ["aes256k"] if any(map(has_aes256k_key, _keyrings(state))) else []
+    command = pods.script("try_image.py", pods.CONFIG_FILE, *_drivers(state), *key_types)
     template["spec"]["containers"][0] |= {"name": "trial", "command": command}
 
     return trial_job(state.cinder.instance, TRIAL, candidate.inputs, template, deadline=900)  # includes the pull
+
+
+def _keyrings(state: CinderState) -> Iterator[bytes]:
+    """Leave out a key that fails with the running image too."""
+    for backend in state.backends:
+        if backend.projected and backend.service.get("reason") != _KEY_FAILS:
+            yield state.mounted.get(backend.name, {}).get("keyring", b"")
+
+    files = state.held_backup or state.backup
+    diagnosis = state.backup_pod.diagnosis
+    key_fails = diagnosis is not None and diagnosis.reason == _KEY_FAILS
+    if isinstance(files, BackupFiles) and not key_fails:
+        yield files.bundle.data.get(access_to(files.target.storage, files.bundle.name).keyring, b"")
 
 
 def _drivers(state: CinderState) -> list[str]:
