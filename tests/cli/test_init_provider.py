@@ -171,14 +171,6 @@ def test_only_a_browser_may_omit_the_groups(provider, parent, claims, logs_in):
     assert (try_backend(spec(), {"sub": "1", "preferred_username": "ann"} | claims).mapped.failure is None) is logs_in
 
 
-def test_pairwise_subjects_need_a_choice(provider):
-    provider.publish(subject_types_supported=["pairwise"])
-
-    with pytest.raises(InputError, match="two accounts"):
-        provider.init("--cli-client-id", "cli")
-    provider.init("--cli-client-id", "cli", "--id-claim", "sub")
-
-
 def test_issuer_per_client_leads_to_the_shared_one(provider):
     own = f"{provider.url}/application/o/cloud/"
     provider.publish(issuer=own)
@@ -288,3 +280,8 @@ def test_unusable_metadata_is_refused(text):
 def test_plain_starter_points_out_its_example_addresses():
     assert "example addresses" not in init("keystone")
     assert "example addresses" in init("saml")
+
+
+def test_pairwise_subjects_draw_a_note(provider):
+    provider.publish(subject_types_supported=["pairwise"])
+    assert "--id-claim" in provider.init("--cli-client-id", "cli")

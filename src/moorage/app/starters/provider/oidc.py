@@ -112,7 +112,7 @@ class OidcStarter:
         return not self._uses_id_token and text_at(self.document, "introspection_endpoint").startswith("https://")
 
     def check_command_line(self) -> None:
-        """Raise InputError unless a person can have the same issuer and ID at both clients."""
+        """Raise InputError unless a person can have the same issuer at both clients."""
         if not self.flags.cli_client_id:
             return
 
@@ -123,12 +123,6 @@ class OidcStarter:
                 f" Then use --issuer {shared} --discovery-url {metadata_url(self.issuer)}"
             )
             raise InputError("--cli-client-id", "Authentik gives this client another issuer than Keystone's", fix)
-
-        is_pairwise = self.claims.id == "sub" and self._offered("subject_types_supported") == ["pairwise"]
-        if is_pairwise and not self.flags.id_claim:
-            why = "the provider gives each client another sub, so a person would have two accounts"
-            fix = "Name another permanent claim in --id-claim, or put both clients in one sector and use --id-claim sub"
-            raise InputError("--cli-client-id", why, fix)
 
     def secrets(self, *, hidden: bool) -> Iterator[str]:
         secret = None if hidden else self.flags.client_secret()
@@ -205,3 +199,10 @@ class OidcStarter:
             yield "The provider offers no device flow. Enable it, or have users create application credentials."
         if self.flags.cli_client_id and self.issuer == GOOGLE:
             yield f"{GOOGLE_NOTE}."
+
+        is_pairwise = self.claims.id == "sub" and self._offered("subject_types_supported") == ["pairwise"]
+        if self.flags.cli_client_id and is_pairwise:
+            yield (
+                "The provider gives each client another sub, so a person would have two accounts."
+                " Put both clients in one sector, or name another permanent claim with --id-claim."
+            )
