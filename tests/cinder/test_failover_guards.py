@@ -1,12 +1,13 @@
 """The rules by which services repeat a transaction and ignore a repeated request."""
 
+import sys
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
 from moorage.cinder.scripts import database_guards
-from moorage.cinder.scripts.broker_guards import guard_creation
+from moorage.cinder.scripts.broker_guards import guard_creation, guard_first_report
 
 CONTEXT = SimpleNamespace()
 
@@ -74,3 +75,13 @@ def test_a_volume_is_created_once(sent, stored, runs):
     manager.create_volume(manager, Mock(), volume=volume)
 
     assert create.called == runs
+
+
+def test_a_volume_service_reports_once_it_listens(monkeypatch):
+    monkeypatch.setitem(sys.modules, "cinder.context", Mock())
+    manager = Mock()
+    guard_first_report(manager)
+
+    manager.init_host_with_rpc(manager)
+
+    assert [call[0] for call in manager.mock_calls] == ["init_host_with_rpc", "_publish_service_capabilities"]

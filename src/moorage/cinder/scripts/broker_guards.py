@@ -1,4 +1,4 @@
-"""Let a service move to another broker when its own has died or hangs."""
+"""Keep a service working when its broker dies or hangs, and when a message is repeated or missed."""
 
 from __future__ import annotations
 
@@ -66,3 +66,19 @@ def guard_creation(manager: Any, timestamp: str) -> None:
         return create(self, context, volume, *args, **kwargs)
 
     manager.create_volume = create_once
+
+
+def guard_first_report(manager: Any) -> None:
+    """Report the backend's capacity again once the volume service listens.
+
+    A scheduler that starts at the same time can miss the first report, and ask for one before the service has its
+    queue. It would fail every new volume until the periodic report, up to two minutes later.
+    """
+    start = manager.init_host_with_rpc
+
+    @functools.wraps(start)
+    def start_and_report(self: Any) -> None:
+        start(self)
+        self._publish_service_capabilities(import_module("cinder.context").get_admin_context())
+
+    manager.init_host_with_rpc = start_and_report

@@ -11,7 +11,9 @@ if __name__ == "__main__":
     # The driver reads options and object types while it is imported.
     volume.objects.register_all()
     volume.CONF(sys.argv[1:], project="cinder")
-    import_module("broker_guards").guard_creation(import_module("cinder.volume.manager").VolumeManager, "launched_at")
+    manager = import_module("cinder.volume.manager").VolumeManager
+    import_module("broker_guards").guard_first_report(manager)
+    import_module("broker_guards").guard_creation(manager, "launched_at")
     import_module("broker_guards").guard_broker()
     import_module("database_guards").guard_database()
     import_module("size_guards").guard_volume_driver()
