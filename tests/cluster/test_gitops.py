@@ -149,6 +149,7 @@ def assert_stays_synced(app):
 def examples(cluster):
     """Yield the documents of all examples, in namespaces where no pod can start."""
     hosts = [(host, cluster.host) for host in ("id.example.org", "nfs.example.com", "ceph-mon.example.com")]
+    hosts += [(f"{kind}-{n}.example.com", f"127.0.0.{n}") for kind in ("db", "mq", "cache") for n in (1, 2, 3)]
     manifests = []
     for folder in sorted((ROOT / "examples").iterdir()):
         if folder.name not in PATCHES:

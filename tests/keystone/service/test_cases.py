@@ -50,7 +50,7 @@ def test_render(folder: Path, update_cases: bool) -> None:
     if not isinstance(desired.config, Bundle):
         got["fault.yaml"] = text({"config": str(desired.config)})
     else:
-        got = {name: content.decode() for name, content in desired.config.data.items()}
+        got = {name: content.decode() for name, content in desired.config.data.items() if not name.endswith(".py")}
         got |= {name: content.decode() for name, content in desired.domains.files.items()}
         got["children.yaml"] = "---\n".join(text(item) for item in _children(keystone, found, desired))
     compare(folder, got, update=update_cases)

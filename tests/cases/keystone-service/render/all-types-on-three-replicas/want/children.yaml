@@ -163,7 +163,7 @@ spec:
           defaultMode: 256
       - name: federation-mellon
         secret:
-          secretName: keystone-federation-fab39b6c
+          secretName: keystone-federation-781e9175
           defaultMode: 256
           items:
           - key: corp.idp-metadata.xml
@@ -176,7 +176,7 @@ spec:
             path: mellon/sp-metadata.xml
       - name: federation-metadata
         secret:
-          secretName: keystone-federation-fab39b6c
+          secretName: keystone-federation-781e9175
           defaultMode: 256
           items:
           - key: acme.client
@@ -187,7 +187,7 @@ spec:
             path: metadata/idp.acme.test%2Facme.provider
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-fab39b6c
+          secretName: keystone-federation-781e9175
           defaultMode: 256
           items:
           - key: claims.lua
@@ -539,7 +539,7 @@ spec:
           defaultMode: 256
       - name: federation-mellon
         secret:
-          secretName: keystone-federation-fab39b6c
+          secretName: keystone-federation-781e9175
           defaultMode: 256
           items:
           - key: corp.idp-metadata.xml
@@ -552,7 +552,7 @@ spec:
             path: mellon/sp-metadata.xml
       - name: federation-metadata
         secret:
-          secretName: keystone-federation-fab39b6c
+          secretName: keystone-federation-781e9175
           defaultMode: 256
           items:
           - key: acme.client
@@ -563,7 +563,7 @@ spec:
             path: metadata/idp.acme.test%2Facme.provider
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-fab39b6c
+          secretName: keystone-federation-781e9175
           defaultMode: 256
           items:
           - key: claims.lua
@@ -923,7 +923,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-federation-fab39b6c
+  name: keystone-federation-781e9175
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone

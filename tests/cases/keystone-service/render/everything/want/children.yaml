@@ -115,7 +115,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-d2d3f1ec
+          name: keystone-config-022739f6
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -227,6 +227,8 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        - name: UWSGI_IMPORT
+          value: /etc/keystone/keystone.conf.d/replicated_cache.py
         ports:
         - name: public
           containerPort: 5000
@@ -325,7 +327,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-d2d3f1ec
+  name: keystone-config-022739f6
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -346,6 +348,7 @@ data:
 - keystone.conf
 - logging.conf
 - policy.yaml
+- replicated_cache.py
 ---
 apiVersion: batch/v1
 kind: Job
@@ -365,7 +368,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: c411131bf9e9d4ab
+    moorage.internal/template-hash: 64d85ed6ed7dc546
 spec:
   backoffLimit: 4
   template:
@@ -388,7 +391,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-d2d3f1ec
+          name: keystone-config-022739f6
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -483,7 +486,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: a725865bf9ee79be
+    moorage.internal/template-hash: 2447193730f5011f
 spec:
   backoffLimit: 4
   template:
@@ -506,7 +509,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-d2d3f1ec
+          name: keystone-config-022739f6
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -638,7 +641,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-d2d3f1ec
+              name: keystone-config-022739f6
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-b33e04ee
+          name: keystone-config-bd80d24f
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -240,6 +240,8 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        - name: UWSGI_IMPORT
+          value: /etc/keystone/keystone.conf.d/replicated_cache.py
         ports:
         - name: public
           containerPort: 5000
@@ -342,7 +344,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-b33e04ee
+  name: keystone-config-bd80d24f
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -361,6 +363,7 @@ immutable: true
 data:
 - api-paste.ini
 - keystone.conf
+- replicated_cache.py
 ---
 apiVersion: v1
 kind: Secret
@@ -403,7 +406,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 0873497180da084f
+    moorage.internal/template-hash: 6e3eb9e1a2b8f48a
 spec:
   backoffLimit: 4
   template:
@@ -425,7 +428,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-b33e04ee
+          name: keystone-config-bd80d24f
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -528,7 +531,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
-    moorage.internal/template-hash: 3b4c0143aba08f6a
+    moorage.internal/template-hash: 4f18448fc77d52da
 spec:
   backoffLimit: 4
   template:
@@ -550,7 +553,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-b33e04ee
+          name: keystone-config-bd80d24f
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -746,7 +749,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-b33e04ee
+              name: keystone-config-bd80d24f
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -174,7 +174,7 @@ spec:
           claimName: keystone-data
       - name: federation-metadata
         secret:
-          secretName: keystone-federation-48ff5815
+          secretName: keystone-federation-c4016040
           defaultMode: 256
           items:
           - key: acme.client
@@ -185,7 +185,7 @@ spec:
             path: metadata/idp.acme.test%2Facme.provider
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-48ff5815
+          secretName: keystone-federation-c4016040
           defaultMode: 256
           items:
           - key: claims.lua
@@ -474,7 +474,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-federation-48ff5815
+  name: keystone-federation-c4016040
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone

@@ -178,7 +178,7 @@ spec:
           claimName: keystone-data
       - name: federation-mellon
         secret:
-          secretName: keystone-federation-fdad39fa
+          secretName: keystone-federation-8aadec8c
           defaultMode: 256
           items:
           - key: corp.idp-metadata.xml
@@ -191,7 +191,7 @@ spec:
             path: mellon/sp-metadata.xml
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-fdad39fa
+          secretName: keystone-federation-8aadec8c
           defaultMode: 256
           items:
           - key: claims.lua
@@ -482,7 +482,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-federation-fdad39fa
+  name: keystone-federation-8aadec8c
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone

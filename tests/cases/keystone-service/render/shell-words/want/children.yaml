@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-5d48bbbb
+          name: keystone-config-30deb5bb
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -233,6 +233,8 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        - name: UWSGI_IMPORT
+          value: /etc/keystone/keystone.conf.d/replicated_cache.py
         ports:
         - name: public
           containerPort: 5000
@@ -335,7 +337,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-5d48bbbb
+  name: keystone-config-30deb5bb
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -354,6 +356,7 @@ immutable: true
 data:
 - api-paste.ini
 - keystone.conf
+- replicated_cache.py
 ---
 apiVersion: batch/v1
 kind: Job
@@ -373,7 +376,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 18652363edb15cd1
+    moorage.internal/template-hash: 0f5840279b82669f
 spec:
   backoffLimit: 4
   template:
@@ -395,7 +398,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-5d48bbbb
+          name: keystone-config-30deb5bb
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -498,7 +501,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 27a12c8a3ab28e29
-    moorage.internal/template-hash: b15e57e47839c306
+    moorage.internal/template-hash: f60ca026ac37e537
 spec:
   backoffLimit: 4
   template:
@@ -520,7 +523,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-5d48bbbb
+          name: keystone-config-30deb5bb
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -659,7 +662,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-5d48bbbb
+              name: keystone-config-30deb5bb
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys
