@@ -47,7 +47,8 @@ def variant(folder, tag):
     source = load(_BUILT_IN).file.python.source.path
     text = (_BUILT_IN / "image.toml").read_text().replace(str(source), str(_BUILT_IN / source))
     # The extra file gives it a digest that no real build has.
-    text = text.replace(f'tag = "{CURRENT}"', f'tag = "{tag}"') + '\n[files]\n"/etc/test-variant" = "1"\n'
+    text = text.replace(f'tag = "{CURRENT}"', f'tag = "{tag}"')
+    text = text.replace("[files]", '[files]\n"/etc/test-variant" = "1"')
     shutil.copytree(_BUILT_IN, folder / tag)
     (folder / tag / "image.toml").write_text(text)
 
