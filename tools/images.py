@@ -30,6 +30,7 @@ RECIPES = {
     "mariadb": "src/moorage/app/images/mariadb",
     "rabbitmq": "src/moorage/app/images/rabbitmq",
     "cinder-ceph20": "src/moorage/app/images/cinder-ceph20",
+    "keystone-bookworm": "src/moorage/app/images/keystone-bookworm",
     "mariadb-11.8": "src/moorage/app/images/mariadb-11.8",
     "rabbitmq-4.0": "src/moorage/app/images/rabbitmq-4.0",
 }
@@ -58,11 +59,11 @@ def images(root: Path = ROOT) -> dict[str, Image]:
     )
     for name, folder in RECIPES.items():
         recipe = tomllib.loads((root / folder / "image.toml").read_text())
-        if "extends" in recipe:
-            recipe = tomllib.loads((root / folder / recipe["extends"] / "image.toml").read_text()) | recipe
+        base = root / folder / recipe.get("extends", "")
+        recipe = tomllib.loads((base / "image.toml").read_text()) | recipe
 
         containerfile = root / "deploy/images" / name / "Containerfile"
-        context = root if "source" in recipe.get("python", {}) else root / folder
+        context = root if "source" in recipe.get("python", {}) else base
         reference = f"{recipe['name']}:{recipe['tag']}"
         found[name] = Image(reference, containerfile, context, recipe["suite"], recipe.get("tag_needs_suite", False))
     return found

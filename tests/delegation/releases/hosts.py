@@ -62,7 +62,7 @@ class Release:
         run(find_uv_bin(), "pip", "sync", "--python", venv, "--require-hashes", self.lock)
 
     def keystone_packages(self) -> Path:
-        """The release's packages for the Python of the image in tests/real/older_keystone."""
+        """The release's packages for the Python of Keystone's image on Debian 12."""
 
         def install(folder: Path) -> None:
             options = ("--python", sys.executable, "--python-version", "3.11", "--compile-bytecode")

@@ -6,6 +6,7 @@ every leaf from Hypothesis takes far longer than evaluating the case.
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any, TypeVar
@@ -51,7 +52,11 @@ def _character(random: Random) -> str:
     if random.random() < 0.7:
         return random.choice(CHARACTERS)
     code = random.randrange(0x110000 - 0x800)
-    return chr(code if code < 0xD800 else code + 0x800)  # all but surrogates
+    character = chr(code if code < 0xD800 else code + 0x800)  # all but surrogates
+
+    # Keystone formats lists with repr(), and two Python versions disagree on whether a new character is printable.
+    is_recent_or_unassigned = unicodedata.ucd_3_2_0.category(character) == "Cn"
+    return "\U0001fffe" if is_recent_or_unassigned else character
 
 
 def _some(random: Random, build: Callable[[Random], T], least: int, most: int) -> list[T]:

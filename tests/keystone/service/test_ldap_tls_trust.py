@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -54,6 +56,8 @@ async def test_users_of_all_directories_log_in_in_any_order(
     authorities = tmp_path / "authorities"
     authorities.mkdir()
     (authorities / "public.pem").write_bytes(directories["public"].authority.pem)
+    # As in a system's folder. OpenSSL finds a CA only by this link.
+    await asyncio.to_thread(subprocess.run, ["openssl", "rehash", authorities], check=True)
     variables = environment(Mounts("config", "domains", found.paths, found.uses_system_cas))
     with keystone(tmp_path / "keystone", public=authorities, **variables) as real:
         async with administrator(real.url, PASSWORD) as admin:

@@ -15,6 +15,8 @@ from typing import Final
 
 _BLOCK: Final = re.compile(rb"-----BEGIN CERTIFICATE-----(.*?)-----END CERTIFICATE-----", re.DOTALL)
 _MARK: Final = b"-----BEGIN "
+_TRUSTED_FOR_SERVERS: Final = bytes.fromhex("300c300a06082b06010505070301")
+"""What `openssl x509 -addtrust serverAuth` appends to a certificate."""
 
 
 class UnusableBundle(ValueError):
@@ -43,8 +45,27 @@ def blocks(bundle: bytes) -> bytes:
 
 @lru_cache(maxsize=256)
 def readable(bundle: bytes) -> tuple[bytes, ...]:
-    """Return the certificates that every TLS library accepts. Debian's libldap uses the stricter GnuTLS."""
+    """Return the certificates that every TLS library accepts. Debian 12's libldap uses the stricter GnuTLS."""
     return tuple(found for block in _BLOCK.findall(bundle) for found in _readable(block))
+
+
+@lru_cache(maxsize=256)
+def trusted_intermediates(bundle: bytes) -> tuple[bytes, ...]:
+    """Return the certificates whose issuer the bundle lacks, marked as trusted in OpenSSL's own format.
+
+    libldap trusts such a CA as it is with GnuTLS, but only in this format with OpenSSL. GnuTLS skips the format.
+    """
+    import warnings
+
+    from cryptography import x509
+    from cryptography.hazmat.primitives.serialization import Encoding
+
+    with warnings.catch_warnings(action="ignore"):  # some public CAs have the serial number zero
+        parsed = [x509.load_pem_x509_certificate(item) for item in readable(bundle)]
+
+    subjects = {item.subject for item in parsed}
+    rootless = [item.public_bytes(Encoding.DER) for item in parsed if item.issuer not in subjects]
+    return tuple(_pem("TRUSTED CERTIFICATE", content + _TRUSTED_FOR_SERVERS) for content in rootless)
 
 
 def _readable(block: bytes) -> tuple[bytes, ...]:
@@ -90,5 +111,9 @@ def _certificate(block: bytes, number: int) -> bytes:
         raise UnusableBundle(
             f"certificate {number} of the bundle cannot be read: replace it with a complete PEM certificate"
         ) from None
+    return _pem("CERTIFICATE", content)
+
+
+def _pem(label: str, content: bytes) -> bytes:
     lines = textwrap.wrap(base64.b64encode(content).decode(), 64)
-    return "\n".join(["-----BEGIN CERTIFICATE-----", *lines, "-----END CERTIFICATE-----", ""]).encode()
+    return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----", ""]).encode()

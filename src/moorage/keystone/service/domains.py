@@ -11,7 +11,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_data
-from moorage.keystone.backend.ca_bundles import readable
+from moorage.keystone.backend.ca_bundles import readable, trusted_intermediates
 from moorage.keystone.backend.ldap.trust import trust_conflict, uses_system_cas, uses_tls, verifies_certificate
 from moorage.keystone.backend.ldap.variant import CA_SUFFIX
 from moorage.keystone.backend.render import Fault, project
@@ -115,24 +115,28 @@ class _Files:
         return self.public and bool(self._bundles)
 
     def whole(self) -> Mapping[str, bytes]:
-        if not self._differ(self._bundles):
+        if not self._must_combine(self._bundles):
             return self._found
         return {**self._found, CA_BUNDLE_KEY: self._shared(self._bundles)}
 
     def paths(self) -> Mapping[str, str]:
         """Return data keys by mount path, or nothing if they are the same."""
-        if not self._differ(self._bundles):
+        if not self._must_combine(self._bundles):
             return {}
         return {name: CA_BUNDLE_KEY if name.endswith(CA_SUFFIX) else name for name in (*self._found, CA_BUNDLE_KEY)}
 
     def _shared(self, bundles: set[bytes]) -> bytes:
-        """Combine the distinct certificates, or return nothing if the bundles do not differ."""
-        return (
-            b"".join(sorted({one for bundle in bundles for one in readable(bundle)})) if self._differ(bundles) else b""
-        )
+        """Combine the distinct certificates, if that is needed. OpenSSL keeps the first form of each."""
+        if not self._must_combine(bundles):
+            return b""
 
-    def _differ(self, bundles: set[bytes]) -> bool:
-        return len(bundles) > (0 if self.public else 1)
+        marked = {one for bundle in bundles for one in trusted_intermediates(bundle)}
+        plain = {one for bundle in bundles for one in readable(bundle)}
+        return b"".join([*sorted(marked), *sorted(plain)])
+
+    def _must_combine(self, bundles: set[bytes]) -> bool:
+        differ = len(bundles) > (0 if self.public else 1)
+        return differ or any(map(trusted_intermediates, bundles))
 
 
 def _bundles(files: Mapping[str, bytes]) -> set[bytes]:
