@@ -13,7 +13,7 @@ from moorage.app.machine.cached_images import image_age, images_to_refresh, refr
 from moorage.app.machine.run import IMAGES
 from moorage.core.errors import ExternalError
 from moorage.node.images.build import Build, ImageBuildError
-from moorage.node.images.store import ImageStore, Recipe, default_cache, find_recipe
+from moorage.node.images.store import ImageStore, Recipe, default_cache, find_recipe, runs_replaced_build
 
 DAY = 24 * 3600
 
@@ -71,8 +71,10 @@ async def test_replaced_image_stays_while_a_pod_uses_it(store, old_file):
         pod.stdout.readline()
         for _ in range(2):
             await refresh(store.recipes, print)
+        assert runs_replaced_build(old_file.parents[1])
         assert pod.communicate("\n")[0] == "old\n"
 
+    assert not runs_replaced_build(old_file.parents[1])
     await refresh(store.recipes, print)
     assert len(list(store.cache.glob("*.replaced-*"))) == 1
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 
 from moorage.core.errors import ExternalError, MoorageError
 from moorage.node.images.recipe import LoadedRecipe, load
+from moorage.node.images.sources import MIRROR
 from moorage.node.images.store import ImageStore, Recipe, default_cache
 
 _ANY_DIGEST = "[0-9a-f]" * 16
@@ -52,5 +53,5 @@ async def refresh(offered: Sequence[Recipe], report: Callable[[str], None]) -> N
         report("Running pods keep their old images. Restart the machine to use the new ones")
     if failed:
         raise ExternalError(
-            ", ".join(failed), "not refreshed; cached images are kept", "Fix the cause above, and retry"
+            ", ".join(failed), "not refreshed; cached images are kept", f"Check PyPI and the mirror ({MIRROR})"
         )

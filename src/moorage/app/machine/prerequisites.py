@@ -22,7 +22,7 @@ from moorage.core.errors import ExternalError, MoorageError
 from moorage.linux import check_calls
 from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.sources import MissingKeyring, debian_sources
-from moorage.node.images.store import default_cache, find_recipe
+from moorage.node.images.store import default_cache, find_recipe, runs_replaced_build
 
 DEMO_IMAGES = {
     "ldap": ("moorage/keystone",),
@@ -69,6 +69,8 @@ def image_ages() -> Iterator[Check]:
     for recipe in (load(offered.folder) for offered in IMAGES):
         if (age := image_age(recipe)) is not None:
             advice = "; for security updates, run `moorage up --refresh-images`" if age > _OLD_IMAGE else ""
+            if runs_replaced_build(default_cache() / recipe.folder_name):
+                advice += "; pods still run an older build until you restart the machine"
             yield Check(recipe.reference, True, f"built {format_age(age)} ago from Debian {recipe.file.suite}{advice}")
 
 

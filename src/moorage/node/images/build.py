@@ -168,10 +168,13 @@ class Build:
         )
         assert process.stdout is not None
         last: list[str] = []
+        apt_errors: list[str] = []  # the first ones have the cause, and the last ones are about cleaning up
         try:
             while line := await process.stdout.readline():
                 text = line.decode(errors="replace").strip()
                 last = [*last[-4:], text]
+                if text.startswith(("E: ", "Err:")):
+                    apt_errors.append(text)
                 if not quiet and text.startswith("I: "):
                     self.progress(f"{self.recipe.reference}: {text[3:]}")
             code = await process.wait()
@@ -182,7 +185,8 @@ class Build:
             raise
         if code not in accept:
             raise ImageBuildError(
-                f"image {self.recipe.reference}", f"{Path(command[0]).name} failed: {' | '.join(last)}"
+                f"image {self.recipe.reference}",
+                f"{Path(command[0]).name} failed: {' | '.join(apt_errors[:4] or last)}",
             )
 
 

@@ -194,9 +194,18 @@ class ImageStore:
             progress(f"{recipe.reference}: ready")
 
 
+def runs_replaced_build(place: Path) -> bool:
+    """Whether a pod still uses a build that a refresh has replaced."""
+    return any(map(_is_mounted, _replaced_builds(place)))
+
+
+def _replaced_builds(place: Path) -> list[Path]:
+    return list(place.parent.glob(f"{place.name}.replaced-*"))
+
+
 def _retire(place: Path) -> None:
     """Move an image aside, where running pods keep using it. Delete its predecessors that no pod uses."""
-    for earlier in place.parent.glob(f"{place.name}.replaced-*"):
+    for earlier in _replaced_builds(place):
         if not _is_mounted(earlier):
             shutil.rmtree(earlier, ignore_errors=True)
 
