@@ -71,13 +71,18 @@ class Directory(Slapd):
 
 @contextmanager
 def slapd(
-    folder: Path, ldif: Path = EXAMPLE, suffix: str = "dc=planetexpress,dc=com", *, host: str = "127.0.0.1"
+    folder: Path,
+    ldif: Path = EXAMPLE,
+    suffix: str = "dc=planetexpress,dc=com",
+    *,
+    host: str = "127.0.0.1",
+    ca_name: str = Authority.name,
 ) -> Iterator[Directory]:
     """Serve the tree of an LDIF file; raises DirectoryMissing with the package that is needed."""
     if not SLAPD.exists():
         raise DirectoryMissing("slapd is not installed; Debian package slapd")
     folder.mkdir(parents=True, exist_ok=True)
-    directory = Directory(folder, suffix, free_port(host), free_port(host), host=host)
+    directory = Directory(folder, suffix, free_port(host), free_port(host), host=host, authority=Authority(ca_name))
     directory.authority.issue(folder, "slapd", ("127.0.0.1", "localhost", "directory.test"))
     (folder / "ca.crt").write_bytes(directory.authority.pem)
     directory.load(ldif, TLS.format(folder=folder))
@@ -89,7 +94,7 @@ def slapd(
 
 
 @contextmanager
-def corp(folder: Path, *, users: int = 3, more_ldif: str = "") -> Iterator[Directory]:
+def corp(folder: Path, *, users: int = 3, more_ldif: str = "", ca_name: str = Authority.name) -> Iterator[Directory]:
     """A directory under CORP with `users` users u0, u1, ... in ou=people and none in ou=empty.
 
     Each password is `<uid>-password`.
@@ -97,7 +102,7 @@ def corp(folder: Path, *, users: int = 3, more_ldif: str = "") -> Iterator[Direc
     folder.mkdir(parents=True, exist_ok=True)
     tree = folder / "tree.ldif"
     tree.write_text(f"{_people(users)}\n{more_ldif}")
-    with slapd(folder, tree, CORP) as directory:
+    with slapd(folder, tree, CORP, ca_name=ca_name) as directory:
         yield directory
 
 

@@ -27,7 +27,12 @@ BIND = {"username": CORP_READER.encode(), "password": CORP_PASSWORD.encode()}
 def directories(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Directory]]:
     """One directory per domain, each with its own CA. The CA of `public` acts as a system CA."""
     folder = tmp_path_factory.mktemp("directories")
-    with corp(folder / "one") as one, corp(folder / "two") as two, corp(folder / "public") as public:
+    # OpenSSL does not look among the system's CAs for a name that a private CA has.
+    with (
+        corp(folder / "one") as one,
+        corp(folder / "two") as two,
+        corp(folder / "public", ca_name="Public CA") as public,
+    ):
         yield {"one": one, "two": two, "public": public}
 
 
