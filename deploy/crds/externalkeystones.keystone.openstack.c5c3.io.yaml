@@ -179,6 +179,13 @@ spec:
                 - password
                 - token
                 - application_credential
+              deployedBy:
+                type: string
+                enum:
+                - kolla-ansible
+                description: The tool that writes the OIDC backends' identity providers, mappings and protocols, from the
+                  files of moorage export --layout kolla-native. Moorage then only compares those objects, and manages domains,
+                  groups and roles. When unset, Moorage writes them itself.
             required:
             - authURL
             - adminCredential

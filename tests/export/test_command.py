@@ -24,7 +24,8 @@ def decoded(content):
 
 
 def test_help_lists_every_layout():
-    assert command.LAYOUTS == tuple(run.LAYOUTS) == LAYOUTS
+    assert tuple(run.LAYOUTS) == LAYOUTS
+    assert (*LAYOUTS, run.IN_PLACE) == command.LAYOUTS
 
 
 @pytest.mark.parametrize("domain_config", ["Files", "API"])

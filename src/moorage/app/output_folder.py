@@ -15,12 +15,18 @@ _RECORD = ".moorage-render"
 """Holds the digest of each file written. It has no suffix, so that kubectl does not take it for a manifest."""
 
 
-def replace_files(out: Path, files: Mapping[str, bytes], record: str = _RECORD) -> list[Path]:
-    """Write files by their relative paths. Return the stale files that are kept because someone edited them."""
+def replace_files(
+    out: Path, files: Mapping[str, bytes], record: str = _RECORD, *, linked_folders: bool = False
+) -> list[Path]:
+    """Write files by their relative paths. Return the stale files that are kept because someone edited them.
+
+    Args:
+        linked_folders: whether a folder below `out` may be a link to another place.
+    """
     edited = []
-    for name, digest in _recorded(out / record).items():
+    for name, digest in recorded_digests(out / record).items():
         path = out / name
-        if name in files or not _is_plain_file_in(out, name):
+        if name in files or not _is_plain_file_in(out, name, linked_folders=linked_folders):
             continue
         if sha256(path.read_bytes()).hexdigest() != digest:
             edited.append(path)
@@ -34,14 +40,14 @@ def replace_files(out: Path, files: Mapping[str, bytes], record: str = _RECORD) 
     # Record first, so that the next run can clean up after an interrupted one.
     if files or (out / record).exists():
         digests = {name: sha256(data).hexdigest() for name, data in sorted(files.items())}
-        _write(out, record, json.dumps(digests, indent=1).encode())
+        _write(out, record, json.dumps(digests, indent=1).encode(), linked_folders=linked_folders)
     for name, data in files.items():
-        _write(out, name, data)
+        _write(out, name, data, linked_folders=linked_folders)
 
     return edited
 
 
-def _recorded(record: Path) -> Mapping[str, object]:
+def recorded_digests(record: Path) -> Mapping[str, object]:
     try:
         found = json.loads(record.read_bytes())
     except (OSError, ValueError):
@@ -49,17 +55,20 @@ def _recorded(record: Path) -> Mapping[str, object]:
     return found if isinstance(found, dict) else {}
 
 
-def _is_plain_file_in(out: Path, name: str) -> bool:
-    """Whether the name leads to a file below `out` without any link or `..`."""
+def _is_plain_file_in(out: Path, name: str, *, linked_folders: bool) -> bool:
+    """Whether the name leads to a file below `out` without `..` or a forbidden link."""
     path = out.resolve() / name
-    return path.is_file() and path.resolve() == path and path.is_relative_to(out.resolve())
+    if not path.is_file() or path.is_symlink() or ".." in path.parts:
+        return False
+
+    return path.is_relative_to(out.resolve()) and (linked_folders or path.resolve() == path)
 
 
-def _write(out: Path, name: str, data: bytes) -> None:
-    """Write a file atomically with mode 0600, since it may contain secrets. Never follow a link out of `out`."""
+def _write(out: Path, name: str, data: bytes, *, linked_folders: bool) -> None:
+    """Write a file atomically with mode 0600, since it may contain secrets."""
     target = out / name
     try:
-        if not target.parent.resolve().is_relative_to(out.resolve()):
+        if not linked_folders and not target.parent.resolve().is_relative_to(out.resolve()):
             raise InputError(str(target.parent), "leads outside the folder that --out names", "Remove the link")
         target.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
         fresh = target.with_name(f".{target.name}.new")

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from moorage.app.export.run import ExportSummary
     from moorage.core.meta import JsonObject
 
-LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso")
+LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso", "kolla-native")
 """Repeated here, so that `--help` imports no layout."""
 
 
@@ -71,6 +71,9 @@ def command(
 
     Passwords and keys go only into OUT/secrets. If anything is refused or in conflict, nothing is written and the exit
     status is 1. Files of an earlier export that are no longer needed are deleted, unless they were edited.
+
+    The layout kolla-native instead writes everything straight into kolla-ansible's configuration folder OUT, and
+    overwrites none of your files.
 
     Example:  moorage export cloud --out /tmp/exported --layout kolla-ansible
     """

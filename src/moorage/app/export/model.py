@@ -9,6 +9,7 @@ from typing import Final, TypeAlias
 from moorage.cinder.export import VolumeBackend
 from moorage.keystone.export import Identity, Logins
 from moorage.openstack.offline import Skipped
+from moorage.runtime.manifests.files import Note
 
 from .current.deployment import Deployment
 from .reasons import Reason
@@ -35,11 +36,13 @@ class File:
     content: bytes = field(repr=False)
     instruction: str
     secret: bool = False
+    in_place: bool = False
+    """Whether the output folder is the deployment tool's own, which keeps no secrets apart."""
 
     @property
     def path(self) -> str:
         """The place below the output folder."""
-        return f"{SECRETS}/{self.name}" if self.secret else self.name
+        return f"{SECRETS}/{self.name}" if self.secret and not self.in_place else self.name
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +50,7 @@ class Step:
     """Something to do besides installing a file."""
 
     instruction: str
+    after_deployment: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +62,6 @@ class Conflict:
     message: str
 
 
-Output: TypeAlias = Iterator[File | Step | Skipped | Conflict]
+Output: TypeAlias = Iterator[File | Step | Skipped | Conflict | Note]
 """A `Skipped` is something that the layout cannot express. It stops the export."""
 Layout: TypeAlias = Callable[[Cloud], Output]

@@ -8,6 +8,7 @@ from enum import StrEnum
 class Reason(StrEnum):
     AUTH_METHODS_CHANGED = "AuthMethodsChanged"
     BACKEND_NAME_SHARED = "BackendNameShared"
+    BACKEND_REMOVED = "BackendRemoved"
     BACKEND_REPLACED = "BackendReplaced"
     CALLBACK_REPLACED = "CallbackReplaced"
     CEPH_CLUSTER_DIFFERS = "CephClusterDiffers"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import secrets
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -26,7 +27,10 @@ from moorage.runtime.manifests.files import Note
 from moorage.runtime.manifests.offline import Finding
 
 from . import conflicts, kolla_ansible, openstack_ansible, openstack_helm, plain, precautions, rhoso
+from .current.deployment import Deployment
 from .current.read import read_deployment
+from .kolla_native import layout as kolla_native
+from .kolla_native.folder import RECORD, Folder
 from .model import SECRETS, Cloud, Conflict, File, Layout, Step
 
 LAYOUTS: Final[Mapping[str, Layout]] = {
@@ -36,6 +40,9 @@ LAYOUTS: Final[Mapping[str, Layout]] = {
     "openstack-helm": openstack_helm.layout,
     "rhoso": rhoso.layout,
 }
+IN_PLACE: Final = "kolla-native"
+"""The layout whose output folder is the deployment's own configuration."""
+
 _RECORD: Final = f"{SECRETS}/.moorage-export"
 """It has the digests of secret files, from which a weak password could be guessed."""
 _PASSPHRASE_FILE: Final = "oidc-crypto-passphrase"  # noqa: S105  a file name
@@ -65,6 +72,7 @@ def export_files(
     accepted: Collection[str] = (),
 ) -> ExportSummary:
     """Export, unless the `current` configuration has a conflict whose reason is not `accepted`."""
+    in_place = layout == IN_PLACE
     fetched = Documents(documents(document), datetime.now(UTC))
     found = admit_files(paths)
     references = References(found.others)
@@ -74,10 +82,14 @@ def export_files(
         next((part for part in parts if isinstance(part, Identity)), None),
         tuple(part for part in parts if isinstance(part, VolumeBackend)),
         logins(found.admitted),
-        read_deployment(current, layout, out),
+        _kolla_deployment(out, current) if in_place else read_deployment(current, layout, out),
     )
 
-    output = [*conflicts.find(cloud), *precautions.steps(cloud, layout), *LAYOUTS[layout](cloud)]
+    if in_place:
+        output = list(kolla_native.layout(cloud, Folder.read(out)))
+    else:
+        output = [*conflicts.find(cloud), *precautions.steps(cloud, layout), *LAYOUTS[layout](cloud)]
+
     refused = [*_invalid(found.findings), *(item for item in (*parts, *output) if isinstance(item, Skipped))]
     warnings = [finding for finding in found.findings if finding.severity == "warning"]
     conflicting = [item for item in output if isinstance(item, Conflict)]
@@ -88,19 +100,29 @@ def export_files(
     # A partial export would delete the files of the refused backends.
     if refused or any(conflict.reason not in accepted for conflict in conflicting):
         return ExportSummary((), (), refused, warnings, notes, conflicting)
-    if not parts and not cloud.logins:
+    if not parts and not cloud.logins and not (in_place and (out / RECORD).exists()):
         fix = "Include a CinderBackend, or one Keystone or ExternalKeystone and the backends whose keystoneRef names it"
         raise InputError(", ".join(paths), "has nothing to export", ". ".join(map(str, left_out)) or fix)
 
-    if cloud.identity and cloud.identity.fallback_used:
+    if cloud.identity and cloud.identity.fallback_used and not in_place:
         instruction = "Keep it here. The next export reuses it, so that OIDC sessions stay valid."
         output.append(File(_PASSPHRASE_FILE, f"{passphrase}\n".encode(), instruction, secret=True))
     files = {item.path: item for item in output if isinstance(item, File)}
     notes += openstack_helm.upgrade_notes(out)
-    edited = replace_files(out, {path: file.content for path, file in files.items()}, _RECORD)
+    contents = {path: file.content for path, file in files.items()}
+    edited = replace_files(out, contents, RECORD if in_place else _RECORD, linked_folders=in_place)
     notes += [Note(str(path), "is no longer exported, but was edited and is kept") for path in edited]
     steps = [item for item in output if isinstance(item, Step)]
     return ExportSummary([files[path] for path in sorted(files)], steps, (), warnings, notes, conflicting, written=True)
+
+
+def _kolla_deployment(out: Path, current: Sequence[Path]) -> Deployment:
+    if not os.path.lexists(out / "globals.yml"):
+        fix = "Name kolla-ansible's configuration folder, usually /etc/kolla"
+        raise InputError(f"--out {out}", "has no globals.yml", fix)
+
+    others = [path for path in current if path.resolve() != out.resolve()]
+    return read_deployment([out, *others], "kolla-ansible")
 
 
 def _kept_passphrase(out: Path) -> str | None:

@@ -111,6 +111,12 @@ class Spec(Model):
         list_type="atomic",
         example=["password", "token", "application_credential"],
     )
+    deployed_by: Literal["kolla-ansible"] | None = field(
+        None,
+        doc="The tool that writes the OIDC backends' identity providers, mappings and protocols, from the files of"
+        " moorage export --layout kolla-native. Moorage then only compares those objects, and manages domains, groups"
+        " and roles. When unset, Moorage writes them itself.",
+    )
 
 
 class Status(Model):
