@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from moorage.app.export.current import kolla
 from moorage.app.export.current.deployment import Deployment, Source
 from moorage.app.export.current.files import add_ini
 from moorage.core.meta import JsonObject
@@ -14,7 +15,12 @@ def keystone_conf(deployment: Deployment) -> Conf | None:
     for pattern in ("global.conf", "keystone.conf", "keystone.conf.d/*"):
         for source in deployment.sources:
             if source.path.match(pattern) and not any(source.path == item.path for item in deployment.apache):
-                add_ini(keystone, source)
+                add_ini(keystone, _rendered(deployment, source))
+
+    # Only the deployed file has the options of kolla-ansible's own template.
+    if deployment.kolla and (deployed := kolla.deployed_file(deployment.kolla, "keystone/keystone.conf")):
+        keystone = Deployment()
+        add_ini(keystone, deployed)
 
     options = {
         (section, name): None if value.is_unresolved() else value.text()
@@ -28,7 +34,12 @@ def keystone_conf(deployment: Deployment) -> Conf | None:
 
 def domain_sources(deployment: Deployment) -> list[Source]:
     """Include each host's copy of a domain file, and the files in Secrets."""
-    return [source for source in (*deployment.sources, *deployment.domain_files.values()) if source.domain]
+    copies = [_rendered(deployment, source) for source in deployment.sources if source.domain]
+    return [*copies, *deployment.domain_files.values()]
+
+
+def _rendered(deployment: Deployment, source: Source) -> Source:
+    return kolla.rendered(deployment.kolla, source) if deployment.kolla else source
 
 
 def default_directory(conf: Conf | None) -> dict[str, JsonObject]:

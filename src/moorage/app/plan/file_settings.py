@@ -39,7 +39,7 @@ def with_installed_files(resources: Resources, current: Deployment) -> Resources
             options = {"user": "", "password": ""} | {name: value.data for name, value in section.options.items()}
             installed[domain.lower()] = {name: value for name, value in options.items() if name not in unknown}
 
-    return replace(resources, installed=installed)
+    return replace(resources, installed=installed, unread=sorted(current.unread))
 
 
 def recorded_settings(

@@ -117,6 +117,8 @@ class Report:
             parts.append(f"{len(self.obstacles)} blocked")
         if self.has_failed_reads:
             parts.append("the plan is incomplete")
+        if any(gap.id == "not-checked" for gap in self.gaps):
+            parts.append("some files of --current were not checked")
         return "; ".join(parts)
 
 
@@ -132,6 +134,7 @@ def build_report(
     keystone = EXTERNAL.parse(resources.keystone)
 
     gaps = [Gap("failed", error.what, error.why) for error in cloud.failures]
+    gaps += [Gap("not-checked", *note) for note in resources.unread]
     if keystone.api_url != url:
         gaps.append(Gap("address", "spec.authURL", f"whether {keystone.api_url} is the cloud that was read"))
 

@@ -56,6 +56,7 @@ class Resources:
     stand_ins: dict[Key, Key] = field(default_factory=dict)
     installed: dict[str, JsonObject] = field(default_factory=dict, repr=False)
     warnings: list[str] = field(default_factory=list)
+    unread: Sequence[tuple[str, str]] = ()
 
     @property
     def uses_files(self) -> bool:

@@ -91,6 +91,7 @@ def command(
     from moorage.keystone.audit.checks import find_faults, find_verdicts
     from moorage.keystone.audit.checks.advisories import check_version
     from moorage.keystone.audit.collect import collect
+    from moorage.openstack.audit.findings import Gap
     from moorage.openstack.audit.report import Report
     from moorage.openstack.clouds import open_cloud
 
@@ -114,6 +115,7 @@ def command(
         snapshot = collect(api, progress, directories, configs, conf, keystone_version or "")
         failure = _check_headers(api, snapshot, progress) if check_headers else None
 
+    snapshot.gaps += [Gap("not-checked", *note) for note in sorted(deployment.unread)]
     checks = {id: (verdict.result, verdict.reason) for id, verdict in find_verdicts(snapshot).items()}
     report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)
     # JSON is ASCII, so that a name from the cloud cannot control the terminal.

@@ -75,6 +75,9 @@ def command(
 
     provider = Provider(type_, issuer, client_id)
     options = ImportOptions(keystone, namespace, name, domain, provider, external, literal, read_deployment(current))
+    for note in sorted(options.current.unread):
+        click.echo(printable(str(note)), err=True)
+
     skipped: list[str] = []
     results = import_files(files, options, skipped)
     for line in skipped:

@@ -9,6 +9,7 @@ from typing import Final
 from moorage.cinder.ceph import keyring_name
 from moorage.keystone.service.conf import DEFAULT_METHODS
 
+from . import kolla_federation
 from .deployment import Deployment, Section
 from .values import Value
 
@@ -23,8 +24,13 @@ _KOLLA_BACKENDS: Final = (
 def add_kolla(deployment: Deployment, documents: Sequence[Value]) -> None:
     for document in documents:
         deployment.variables |= document.fields()
-    if documents:
-        _kolla_keystone(deployment, documents[0].file)
+
+    if deployment.kolla:
+        kolla_federation.add(deployment, deployment.kolla)
+    if documents or deployment.kolla:
+        _kolla_keystone(
+            deployment, str(deployment.kolla.folder / "globals.yml") if deployment.kolla else documents[0].file
+        )
         _kolla_cinder(deployment)
 
 

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path, PurePath
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from moorage.keystone.importing.oidc_settings import OidcConfig
 from moorage.runtime.manifests.files import Note, text_of
 
+from .references import Variables
 from .values import Value
 
 DOMAIN_FILE: Final = re.compile(r"keystone\.(.+)\.(conf|json)")
@@ -22,6 +23,8 @@ class Source(NamedTuple):
     label: str
     path: PurePath
     text: str
+    template: str = ""
+    """The file as it is written, if `text` has its references resolved."""
 
     @property
     def domain(self) -> str:
@@ -44,6 +47,35 @@ class Section(NamedTuple):
 class Mount(NamedTuple):
     place: str
     path: str
+
+
+class Declared(NamedTuple):
+    """An entry of kolla-ansible's ORIGIN_identity_providers or ORIGIN_identity_mappings."""
+
+    name: str
+    origin: str
+    """It is "keystone" or "other" for the operator's lists, and "moorage" for an export's."""
+    entry: Value
+    in_effect: bool
+    files: Sequence[Source] = ()
+    """All files in a provider's metadata_folder, or a mapping's file."""
+    rules: Any = None
+
+
+@dataclass(slots=True, repr=False)
+class Kolla:
+    """kolla-ansible's configuration folder."""
+
+    folder: Path
+    has_globals: bool = False
+    """Whether globals.yml could be read."""
+    variables: Variables = field(default_factory=lambda: Variables({}))
+    definitions: dict[str, list[Value]] = field(default_factory=dict)
+    """Each variable's values. The last one overrides the others."""
+    defaults: dict[str, Value] = field(default_factory=dict)
+    passwords: dict[str, Value] = field(default_factory=dict)
+    providers: list[Declared] = field(default_factory=list)
+    mappings: list[Declared] = field(default_factory=list)
 
 
 @dataclass(slots=True, repr=False)
@@ -70,6 +102,9 @@ class Deployment:
     oidc_config: OidcConfig = field(default_factory=OidcConfig)
     oidc_issuers: dict[str, str] = field(default_factory=dict)
     """The issuer of each entry of `oidc` that is a provider in a tool's variables."""
+    kolla: Kolla | None = None
+    unread: set[Note] = field(default_factory=set)
+    """The part of `unchecked` that hides whole files or lists. Every command reports it."""
 
     def option(self, section: str, name: str) -> Value:
         return self.sections.get(section, {}).get(name, Value())
@@ -81,6 +116,10 @@ class Deployment:
 
     def variable(self, name: str) -> Value:
         return self.variables.get(name, Value())
+
+    def setting(self, name: str) -> Value:
+        """Return a variable, or else kolla-ansible's default if Moorage knows it."""
+        return self.variables.get(name) or (self.kolla.defaults if self.kolla else {}).get(name, Value())
 
     def file(self, pattern: str) -> Source | None:
         """Return the first file whose path ends with the glob pattern."""

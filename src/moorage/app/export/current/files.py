@@ -9,6 +9,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path, PurePath
 from typing import Final, NoReturn
 
+import yaml
+
 from moorage.core import yamltext
 from moorage.core.errors import InputError
 from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
@@ -16,11 +18,12 @@ from moorage.keystone.importing import apache_file, conf_file, domain_config
 from moorage.runtime.manifests.files import Note, text_of
 
 from .deployment import DOMAIN_FILE, Deployment, Section, Source
-from .values import Value
+from .values import Rendered, Value
 
 MAX_CHARACTERS: Final = 1024 * 1024
 METADATA_SUFFIXES: Final = (".provider", ".client")
 CONF_SUFFIXES: Final = (".conf", ".keyring")
+INVENTORY: Final = ("*_vars/*.y*ml", "*_vars/*/*.y*ml")
 _SERVICE_FILES: Final = (
     "global.conf",
     "keystone.conf",
@@ -37,6 +40,7 @@ _APACHE: Final = re.compile(r"(?im)^[ \t]*(<(VirtualHost|Location|IfModule)|(OID
 _OIDC: Final = re.compile(r"(?im)^[ \t]*OIDC[a-z]+[ \t]")
 _COMMENT: Final = re.compile(r"(?m)^[ \t]*#.*")
 _JINJA_LINE: Final = re.compile(r"(?m)^[ \t]*\{[{%#].*")
+_ASSIGNMENT: Final = re.compile(r"(?m)^(\w+)[ \t]*[=:](.*)")
 _ANSIBLE_TAG: Final = re.compile(r"(?<=\s)!(unsafe|vault)(?=\s)")
 _FIX: Final = "Correct it, or leave the file out of --current"
 
@@ -51,7 +55,7 @@ def find(folder: Path, yaml_patterns: Sequence[str], out: Path | None) -> Iterat
         visited.add(os.path.realpath(parent))
 
         used = sorted(name for name in subfolders if not _UNUSED_FOLDER.fullmatch(name))
-        subfolders[:] = filter(_KOLLA_INPUT.fullmatch, used) if "globals.yml" in names and "config" in used else used
+        subfolders[:] = filter(_KOLLA_INPUT.fullmatch, used) if "globals.yml" in names else used
         for path in (Path(parent, name) for name in sorted(names)):
             if is_conf(path.name) or path.suffix in METADATA_SUFFIXES or any(map(path.absolute().match, yaml_patterns)):
                 yield path
@@ -111,7 +115,18 @@ def yaml_documents(deployment: Deployment, source: Source, *, ansible: bool) -> 
 
     if _text_size(documents) > 4 * MAX_CHARACTERS:
         raise InputError(source.label, "is too large once its aliases are expanded", _FIX)
+    if ansible and "!unsafe" in source.text:
+        scalars = (event for event in yaml.parse(source.text, yaml.SafeLoader) if isinstance(event, yaml.ScalarEvent))
+        documents = [_mark_unsafe(documents[0], {event.value for event in scalars if event.tag == "!unsafe"})]
     return [Value(document, source.label, unchecked=deployment.unchecked) for document in documents]
+
+
+def _mark_unsafe(data: object, texts: set[str]) -> object:
+    if isinstance(data, dict):
+        return {key: _mark_unsafe(item, texts) for key, item in data.items()}
+    if isinstance(data, list):
+        return [_mark_unsafe(item, texts) for item in data]
+    return Rendered(data) if data in texts else data
 
 
 def _text_size(data: object) -> int:
@@ -168,15 +183,19 @@ def _settings(deployment: Deployment, source: Source) -> conf_file.Settings:
     text, statements = _JINJA_LINE.subn("", source.text)
     if statements:
         deployment.unchecked.add(Note(source.label, "has Jinja statements, which were ignored"))
+    if not isinstance(source.text, Rendered):
+        text = text.replace("{{ '{' }}", "{")
     try:
-        return conf_file.parse(source.label, text.replace("{{ '{' }}", "{"))
+        return conf_file.parse(source.label, text)
     except InputError as error:
         raise InputError(error.what, error.why, _FIX) from None
 
 
 def _sections(deployment: Deployment, source: Source) -> dict[str, dict[str, Value]]:
     sections: dict[str, dict[str, Value]] = {}
+    written = dict(_ASSIGNMENT.findall(source.template or source.text))
     for (section, name), setting in _settings(deployment, source).items():
-        value = Value(setting.value, setting.place(source.label), unchecked=deployment.unchecked)
+        text = Rendered(setting.value) if isinstance(source.text, Rendered) else setting.value
+        value = Value(text, setting.place(source.label), "", deployment.unchecked, written.get(name, "").strip())
         sections.setdefault(section, {})[name] = value
     return sections

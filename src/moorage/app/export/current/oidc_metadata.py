@@ -22,7 +22,7 @@ def is_metadata(path: Path) -> bool:
 
 
 def add(deployment: Deployment, sources: Iterable[Source]) -> None:
-    documents = {source.path: _document(deployment, source) for source in sources}
+    documents = {source.path: document_in(deployment, source) for source in sources}
     for path, document in documents.items():
         if path.suffix == ".provider" and isinstance(issuer := document.get("issuer"), str):
             parts = (documents.get(path.with_suffix(f".{suffix}"), {}) for suffix in Metadata._fields)
@@ -36,7 +36,7 @@ def in_configured_folders(deployment: Deployment) -> list[Source]:
     return [files.read(path) for path in paths if is_metadata(path) and os.access(path, os.R_OK)]
 
 
-def _document(deployment: Deployment, source: Source) -> JsonObject:
+def document_in(deployment: Deployment, source: Source) -> JsonObject:
     try:
         document = json.loads(source.text.strip() or "{}")
     except (ValueError, RecursionError):

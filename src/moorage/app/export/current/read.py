@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from moorage.core.errors import InputError
 from moorage.keystone.service.conf import DEFAULT_METHODS
 
-from . import ansible, files, kubernetes, oidc_metadata
+from . import ansible, files, kolla, kubernetes, oidc_metadata
 from .deployment import Deployment
 from .values import Value
 
@@ -31,13 +31,14 @@ def _add_plain(deployment: Deployment, documents: Sequence[Value]) -> None:
 
 
 _ANY_YAML: Final = ("*.yaml", "*.yml", "*.json")
-_INVENTORY: Final = ("*_vars/*.y*ml", "*_vars/*/*.y*ml")
 _TOOLS: Final = {
     "plain": _Tool(_add_plain, (), "the configuration of Keystone, Apache, Cinder or Ceph"),
-    "kolla-ansible": _Tool(ansible.add_kolla, ("globals.yml", "globals.d/*.y*ml", *_INVENTORY), "/etc/kolla"),
+    "kolla-ansible": _Tool(
+        ansible.add_kolla, ("globals.yml", "globals.d/*.y*ml", "globals.d/*.json", *files.INVENTORY), "/etc/kolla"
+    ),
     "openstack-ansible": _Tool(
         ansible.add_openstack_ansible,
-        ("user_*.yml", "openstack_user_config.yml", "conf.d/*.yml", *_INVENTORY),
+        ("user_*.yml", "openstack_user_config.yml", "conf.d/*.yml", *files.INVENTORY),
         "/etc/openstack_deploy",
     ),
     "openstack-helm": _Tool(kubernetes.add_helm, _ANY_YAML, "the releases' values"),
@@ -51,26 +52,53 @@ def read_deployment(paths: Sequence[Path], layout: str = "plain", out: Path | No
     if not paths:
         return deployment
 
-    tool = _TOOLS[layout]
+    name = _tool_name(paths, layout)
+    tool = _TOOLS[name]
+    found = [file for given in paths for file in _files_in(given, tool, out)]
+    main = next((path for path in found if path.name == "globals.yml"), None)
+    if name == "kolla-ansible" and main:
+        found = _read_kolla(deployment, main.parent, found, strict=layout == name)
+
     documents: list[Value] = []
     metadata = []
-    for path in (file for given in paths for file in _files_in(given, tool, out)):
-        source = files.read(path)
+    for path in found:
+        written = files.read(path)
+        source = kolla.rendered(deployment.kolla, written) if deployment.kolla else written
         if path.suffix in files.METADATA_SUFFIXES or oidc_metadata.is_metadata(path):
             metadata.append(source)
             continue
 
-        deployment.sources.append(source)
-        if not files.is_conf(path.name) and (tool.yaml_patterns or any(map(path.match, _ANY_YAML))):
-            documents += files.yaml_documents(deployment, source, ansible=layout.endswith("-ansible"))
+        deployment.sources.append(written)
+        if not files.is_conf(path.name) and (layout != "plain" or any(map(path.match, _ANY_YAML))):
+            documents += files.yaml_documents(deployment, written, ansible=name.endswith("-ansible"))
         else:
             files.add_conf(deployment, source, named=path in paths)
 
     # Ansible's inventory variables have the lowest precedence.
-    documents.sort(key=lambda document: not any(map(Path(document.file).match, _INVENTORY)))
+    documents.sort(key=lambda document: not any(map(Path(document.file).match, files.INVENTORY)))
     tool.add(deployment, documents)
     oidc_metadata.add(deployment, metadata or oidc_metadata.in_configured_folders(deployment))
     return deployment
+
+
+def _tool_name(paths: Sequence[Path], layout: str) -> str:
+    has_globals = any(os.path.lexists(path / "globals.yml") for path in paths)
+    return "kolla-ansible" if layout == "kolla-native" or (layout == "plain" and has_globals) else layout
+
+
+def _read_kolla(deployment: Deployment, folder: Path, found: list[Path], *, strict: bool) -> list[Path]:
+    """Read the variables first, because the other files refer to them. Return those files."""
+    variables = [path for path in found if any(map(path.match, _ANY_YAML)) and not files.is_conf(path.name)]
+    kolla.read_variables(deployment, folder, variables, strict=strict)
+    others = [path for path in found if path not in variables]
+
+    custom = deployment.variable("node_custom_config").text()
+    if os.path.isdir(custom) and os.path.realpath(custom) != os.path.realpath(folder / "config"):
+        return [
+            *files.find(Path(custom), (), None),
+            *(path for path in others if folder / "config" not in path.parents),
+        ]
+    return others
 
 
 def _files_in(path: Path, tool: _Tool, out: Path | None) -> list[Path]:

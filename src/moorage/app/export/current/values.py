@@ -9,7 +9,13 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.runtime.manifests.files import Note
 
-_UNRESOLVED: Final = re.compile(r"\{[{%]|^\$ANSIBLE_VAULT")
+UNRESOLVED: Final = re.compile(r"\{[{%]|^\$ANSIBLE_VAULT")
+
+
+class Rendered(str):
+    """Text that is no template, even if it looks like one."""
+
+    __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,12 +24,14 @@ class Value:
 
     Args:
         unchecked: receives a note whenever a template or encrypted text is read, since only Ansible knows its value.
+        template: a variable or an INI value as it is written, before its references were resolved.
     """
 
     data: object = field(default=None, repr=False)
     file: str = ""
     path: str = ""
     unchecked: set[Note] = field(default_factory=set)
+    template: object = field(default=None, repr=False)
 
     @property
     def place(self) -> str:
@@ -60,7 +68,7 @@ class Value:
         return self.text().lower() in ("true", "yes", "on", "1")
 
     def is_unresolved(self) -> bool:
-        if isinstance(self.data, str) and _UNRESOLVED.search(self.data):
+        if isinstance(self.data, str) and not isinstance(self.data, Rendered) and UNRESOLVED.search(self.data):
             self.unchecked.add(Note(self.place, "is a template or encrypted, so check it for conflicts yourself"))
             return True
         return False
