@@ -127,7 +127,7 @@ class StubKeystone:
                 failure.times -= 1
                 echo = failure.body.replace("$TOKEN", request.headers.get("X-Auth-Token", ""))
                 return web.Response(status=failure.status, text=echo, content_type="application/json")
-        public = request.path == "/v3" or request.path.startswith("/v3/auth/")
+        public = request.path in ("/v3", "/redirect_uri") or request.path.startswith("/v3/auth/")
         if not public and request.headers.get("X-Auth-Token") not in self.tokens:
             return _error(401, "The request you have made requires authentication.")
         response = await handler(request)

@@ -37,12 +37,14 @@ class StubCloud(StubKeystone):
     memberships: tuple = ()
     lists_groups: bool = False
     redirect: str = ""
+    via_redirect_uri: bool = False
     methods: tuple = ("password", "token", "openid")
 
     def routes(self):
         config = "/v3/domains/{id}/config"
         grant = "/v3/{kind:domains|projects}/{scope}/groups/{group:[0-9a-f]{64}}/roles/{role}"
         return [
+            web.get("/redirect_uri", self._websso),
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
             *(route for route in super().routes() if (route.method, route.path) != ("GET", "/v3/groups")),
@@ -72,7 +74,10 @@ class StubCloud(StubKeystone):
             return web.json_response({"error": {"code": 401, "identity": {"methods": self.methods}}}, status=401)
         return await super()._login(request)
 
-    async def _websso(self, _request):
+    async def _websso(self, request):
+        if self.via_redirect_uri and request.path != "/redirect_uri":
+            return web.Response(status=302, headers={"Location": "/redirect_uri?iss=provider"})
+
         return web.Response(status=302, headers={"Location": self.redirect}) if self.redirect else error(400, "origin")
 
     async def _get_config(self, request):

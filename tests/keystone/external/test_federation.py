@@ -87,3 +87,9 @@ async def test_deletion_removes_objects_and_keeps_the_include_file(env, attached
     await env.converge()
     assert (env.cloud.federated.providers, env.cloud.federated.mappings) == ({}, {})
     assert b"acme" not in (await env.files("cloud-federation"))["apache.conf"]
+
+
+async def test_redirect_outside_the_api_path_is_followed(env, attached):
+    env.cloud.via_redirect_uri = True
+    await env.converge()
+    assert await env.reason("Ready", "acme") == "AllReady"

@@ -32,6 +32,7 @@ class Site:
     cloud: CloudWithServices
     mode: str = "API"
     refused_binds: int = 0
+    keystone_spec: dict | None = None
 
     @property
     def state(self):
@@ -47,6 +48,10 @@ class Site:
 
     def declare(self, *backends, password=BIND_PASSWORD):
         documents = [*clouds.prerequisites(self.cloud.url, self.mode, password), *backends]
+        for document in documents:
+            if document["kind"] == "ExternalKeystone":
+                document["spec"] |= self.keystone_spec or {}
+
         (self.folder / "cloud.yaml").write_text(yaml.safe_dump_all(documents))
 
     async def apply(self, *backends, status=0, **secrets):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import unquote
@@ -147,11 +148,14 @@ def _mapping_of(protocol: JsonObject | None, cloud: Overlay, issuers: set[str]) 
     if mapping is None or not issuers:
         return mapping
 
-    rules = [
+    return mapping | {"rules": without_issuer_checks(mapping["rules"], issuers)}
+
+
+def without_issuer_checks(rules: Sequence[JsonObject], issuers: set[str]) -> list[JsonObject]:
+    return [
         rule | {"remote": [entry for entry in rule["remote"] if not _repeats_issuer_check(entry, issuers)]}
-        for rule in mapping["rules"]
+        for rule in rules
     ]
-    return mapping | {"rules": rules}
 
 
 def _repeats_issuer_check(condition: JsonObject, issuers: set[str]) -> bool:

@@ -81,6 +81,9 @@ class FileComparison:
         return change if change.fields else None
 
     def _first_file(self, backend: KeystoneIdentityBackend, settings: JsonObject) -> Change | None:
+        if backend.spec.oidc and self._keystone.spec.deployed_by:
+            return None  # a new provider is a change of its own, and the export compares an existing one's files
+
         change = _describe(backend, None, settings)
         if backend.status.adoption is None and backend.key not in self._recognized:
             return change

@@ -36,6 +36,7 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Lockouts
 
 from .changes import Change, describe
+from .deployed_changes import deployed_change
 from .file_changes import FileComparison
 from .overlay import Overlay, Write
 from .remaining_roles import RemainingRole, remaining_roles
@@ -160,6 +161,11 @@ class _Simulation(Runner):
         await self.converge([key_of(obj) for obj in self._resources.backends])
         self.changes += self._files.changes(self.store.cache, held=held)
 
+        for state in self._last_states.values():
+            change = deployed_change(state, held=held) if isinstance(state, FederationState) else None
+            if change and change not in (replace(known, held=held) for known in self.changes):
+                self.changes.append(change)
+
     def end_backoffs_of_replaced_settings(self) -> None:
         """Keystone looked up groups with its old settings, so a failure must not delay an apply of the new ones."""
         for change in self.changes:
@@ -236,7 +242,7 @@ class _Simulation(Runner):
 def _after_manual_steps(state: AnyState) -> AnyState:
     """Assume that the cloud's owner has installed or removed the files, so that the later writes are listed too."""
     if isinstance(state, FederationState):
-        state = replace(state, web_server_fault="")
+        state = replace(state, web_server_fault="", deployment_fault="")
     elif state.terminating and state.external:
         state = replace(state, external=replace(state.external, lookup=UserLookup(IGNORED)))
 

@@ -35,17 +35,17 @@ REASONS: Final = {
         "FederationObjectsProvisioned", "NoMappingRules", "IdentityAPIError", "WaitingForConfigProjection",
         "WaitingForMappings", "ForeignFederationObject", "RemoteIDTaken", "DomainNotReady", "IdentityProviderDisabled",
         "AdminSecretUnavailable", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK, "AdoptedProviderDisabled",
-        "IdentityProviderNotFound", "OwnedByAnotherBackend",
+        "IdentityProviderNotFound", "OwnedByAnotherBackend", "WaitingForDeployment",
     ),
     MAPPINGS_READY: (
         "MappingsApplied", "NoMappingRules", "RoleOrProjectNotFound", "IdentityAPIError", "ApplyingMappings",
         "ForeignFederationObject", "DomainNotReady", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK,
-        "IdentityProviderNotFound", "MappingSchemaUnsupported", *_UNDECLARED_ROLES,
+        "IdentityProviderNotFound", "MappingSchemaUnsupported", "WaitingForDeployment", *_UNDECLARED_ROLES,
     ),
     CONFIG_PROJECTED: (
         "ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK, "ConfigurationIgnored",
         "KeystoneCannotUseDirectory", "ForeignConfiguration", "WaitingForWebServer", "WaitingForKeystoneAPI",
-        "IdentityAPIError", "RefusedByKeystone", "Adopting", "OwnedByAnotherBackend",
+        "IdentityAPIError", "RefusedByKeystone", "Adopting", "OwnedByAnotherBackend", "WaitingForDeployment",
     ),
     ROLES_READY: (
         "RolesAssigned", "GroupNotFound", "GroupAmbiguous", "RoleOrProjectNotFound", "AssigningRoles",

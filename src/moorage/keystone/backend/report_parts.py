@@ -36,6 +36,7 @@ from .state import BackendState
 
 _CONSEQUENCES: Final = frozenset(
     {
+        "WaitingForDeployment",
         "DomainNotReady",
         "WaitingForConfigProjection",
         "WaitingForMappings",

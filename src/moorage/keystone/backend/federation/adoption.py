@@ -36,6 +36,8 @@ def adoption_after(state: FederationState) -> Adoption | None:
     if not state.is_external:
         return None
 
+    if state.deployed_by:
+        return stored
     if _takes_over(state) and predates_moorage(state):
         return Adoption(provider=_adopted_provider(state), original=_original(state))
 

@@ -29,7 +29,7 @@ def covers(state: FederationState) -> bool:
 
     provider = recorded_provider(state.served, desired.provider)
     groups = {group.name for group in applied_of(state.served).groups}
-    has_provider = provider is not None and provider.mapping == desired.mapping
+    has_provider = bool(state.deployed_by) or (provider is not None and provider.mapping == desired.mapping)
     return has_provider and groups.issuperset(group_names(state.served.spec)) and covers_grants(state)
 
 
@@ -40,6 +40,9 @@ def applied_after(state: FederationState, *, creating: bool) -> Applied:
     objects = state.objects
     if objects is None:
         return stored
+
+    if state.deployed_by:
+        return Applied(groups=groups_after(state, creating=creating))
 
     providers = [
         item.model_copy(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.keystone.backend.adoption.decide import managed_domain_is_marked
@@ -24,6 +24,7 @@ from moorage.keystone.backend.rule import HEALTHY_POLL, OBJECT_POLL, RuleResult,
 from moorage.keystone.backend.sign_on.objects import DisableProvider
 from moorage.runtime.spec import Finalized
 
+from . import deployed
 from .decide_config import config_rules
 from .decide_deletion import DELETION_RULES, RELEASE_RULES
 from .decide_mappings import MAPPING_RULES
@@ -32,9 +33,25 @@ from .ownership import owned_providers
 from .state import FederationState
 
 
+class RuleSet(NamedTuple):
+    """The rules that depend on who writes the provider, mapping and protocol."""
+
+    objects: Rules[FederationState]
+    mappings: Rules[FederationState]
+    deletion: Rules[FederationState]
+    release: Rules[FederationState]
+
+
+def rules_for(state: FederationState) -> RuleSet:
+    if state.deployed_by:
+        return RuleSet(deployed.OBJECT_RULES, deployed.MAPPING_RULES, deployed.DELETION_RULES, deployed.RELEASE_RULES)
+    return RuleSet(OBJECT_RULES, MAPPING_RULES, DELETION_RULES, RELEASE_RULES)
+
+
 def decide(state: FederationState) -> Plan | Outcome | Finalized:
     if state.terminating:
-        return deletion_step(state, RELEASE_RULES if is_released(state.served) else DELETION_RULES)
+        rules = rules_for(state)
+        return deletion_step(state, rules.release if is_released(state.served) else rules.deletion)
 
     result = (
         evaluate(DISABLE_RULES, state) or domain_step(state, DOMAIN_RULES, config_rules(state)) or _next_step(state)
@@ -44,7 +61,8 @@ def decide(state: FederationState) -> Plan | Outcome | Finalized:
 
 def _next_step(state: FederationState) -> Plan | Outcome | Finalized:
     """Return the first plan of any rule list, or else their combined outcome."""
-    results = [evaluate(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, config_rules(state))]
+    own = rules_for(state)
+    results = [evaluate(rules, state) for rules in (own.objects, own.mappings, config_rules(state))]
     plan = next((result for result in results if result is not None and not isinstance(result, Outcome)), None)
     if plan is not None and state.failure is None:
         return plan

@@ -18,6 +18,7 @@ from moorage.keystone.backend.delivery import Delivery
 from moorage.keystone.backend.rule import POLL, RuleResult, Rules, evaluate
 from moorage.keystone.types.external import FEDERATION_SUFFIX
 
+from .deployed import objects_are_deployed
 from .state import FederationState
 
 
@@ -42,6 +43,8 @@ def web_files_are_published(state: FederationState) -> RuleResult:
 def web_server_is_configured(state: FederationState) -> RuleResult:
     if not state.web_server_fault:
         return None
+    if waiting := objects_are_deployed(state):  # the same run of the tool configures Apache
+        return waiting
     return Waiting("WaitingForWebServer", state.web_server_fault, after=POLL)
 
 

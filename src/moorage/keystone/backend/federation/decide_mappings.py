@@ -34,7 +34,8 @@ def rules_are_declared(state: FederationState) -> RuleResult:
     """Keystone rejects a mapping without rules, and a protocol needs a mapping."""
     if state.desired_objects.rules:
         return None
-    closed = " the identity provider is disabled" if state.objects and state.objects.providers else " nobody can log in"
+    is_disabled = state.objects and state.objects.providers and not state.deployed_by
+    closed = " the identity provider is disabled" if is_disabled else " nobody can log in"
     spec = state.served.spec
     fix = "run `moorage lint` for the right spelling" if spec.mappings else "declare at least one rule"
     return Stalled("NoMappingRules", f"{why_no_rules(spec)}, so{closed}; {fix}")

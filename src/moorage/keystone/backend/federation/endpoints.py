@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.backend.oidc.variant import metadata_url
 from moorage.keystone.backend.provider.served import ServedFiles
 from moorage.keystone.backend.saml.metadata import sign_on_url
-from moorage.keystone.backend.sign_on.sidecar import FLOWS, REDIRECT_PATH, base_of
+from moorage.keystone.backend.sign_on.sidecar import FLOWS, base_of, redirect_path
 from moorage.keystone.types.federation import Oidc, OidcEndpoints, Saml
 
 BASIC: Final = "client_secret_basic"
@@ -82,10 +82,10 @@ def saml_endpoints(saml: Saml, document: bytes) -> Iterator[Endpoint]:
         yield Endpoint(Role.SIGN_ON, url, f"spec.saml.idpMetadata.{name}")
 
 
-def oidc_endpoints(oidc: Oidc, files: ServedFiles, base: str) -> Iterator[Endpoint]:
+def oidc_endpoints(oidc: Oidc, files: ServedFiles, base: str, deployed_by: str | None = None) -> Iterator[Endpoint]:
     document = json_object(files.document)
     roots = files.certificates or None
-    clients = _clients(oidc, document, json_object(files.credential), base)
+    clients = _clients(oidc, document, json_object(files.credential), base, deployed_by)
 
     for role, member in _MEMBERS.items():
         url = text_at(document, member)
@@ -111,12 +111,14 @@ def json_object(content: bytes) -> JsonObject:
     return found if isinstance(found, dict) else {}
 
 
-def _clients(oidc: Oidc, document: JsonObject, credential: JsonObject, base: str) -> dict[Role, Client]:
+def _clients(
+    oidc: Oidc, document: JsonObject, credential: JsonObject, base: str, deployed_by: str | None
+) -> dict[Role, Client]:
     """Introspection has its own directives, and uses Basic authentication whatever the provider lists."""
     client_id = text_at(credential, "client_id")
     secret = text_at(credential, "client_secret")
     public = base_of(base)
-    redirect_uri = (public.url if public else base) + REDIRECT_PATH
+    redirect_uri = (public.url if public else base) + redirect_path(deployed_by)
 
     return {
         Role.TOKEN: Client(client_id, secret, _method(document), redirect_uri, oidc.pkce_method != "none"),

@@ -12,7 +12,7 @@ from moorage.keystone.backend.render_inputs import Expired
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY, KIND
 
 from .mapping_gate import OBJECT_MISSING, missing_objects
-from .ownership import owned_providers
+from .ownership import is_enabled, owned_providers
 from .state import FederationState
 
 _LOGINS: Final = "Logins"
@@ -37,14 +37,14 @@ def provider_checks(state: FederationState) -> tuple[Check, ...]:
 def _obstacles(state: FederationState) -> Iterator[Check]:
     """Yield the first reason why logins fail, or may fail, although the provider works."""
     was_served = state.served.status.accepted is not None
-    is_enabled = _is_enabled(state)
+    enabled = _is_enabled(state)
 
     if isinstance(state.desired, Expired):
         yield Check(_LOGINS, Result.FAILED, "MetadataExpired", state.desired.message)
-    elif was_served and is_enabled is False:
+    elif was_served and enabled is False:
         message = "Keystone has no enabled identity provider for this backend"
         yield Check(_LOGINS, Result.FAILED, "IdentityProviderDisabled", message)
-    elif not is_enabled:
+    elif not enabled:
         yield Check(_LOGINS, Result.UNTESTABLE, "NotServed", "the identity provider is not known to be enabled")
     elif not state.provider:
         yield Check(_LOGINS, Result.UNTESTABLE, "NotServed", "the provider's files are not mounted or published")
@@ -64,6 +64,8 @@ def _mapping_failure(state: FederationState) -> Iterator[Check]:
 
 def _is_enabled(state: FederationState) -> bool | None:
     """During a rename, the previous provider counts too. None means that it is not known."""
+    if state.objects is not None and state.deployed_by:
+        return is_enabled(state)
     if state.objects is not None:
         return any(provider.enabled for provider in owned_providers(state))
 

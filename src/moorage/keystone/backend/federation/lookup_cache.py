@@ -28,13 +28,21 @@ def fingerprint_of(state: FederationState) -> Fingerprint:
     notes = tuple(f"{name}={value}" for name, value in sorted((meta.annotations or {}).items()))
     settings = "previous" if state.holds_spec else "declared"
     origin = "adopted" if state.served.status.adoption else "created"
-    return (meta.uid, str(meta.generation), settings, origin, state.identity.url if state.identity else "", *notes)
+    return (
+        meta.uid,
+        str(meta.generation),
+        settings,
+        origin,
+        state.deployed_by,
+        state.identity.url if state.identity else "",
+        *notes,
+    )
 
 
 def _has_unmarked_provider(state: FederationState) -> bool:
-    """An adoption must see the current marker and settings."""
+    """An adoption must see the current marker and settings. A deployment tool's provider counts as unmarked."""
     providers = state.objects.providers.values() if state.objects else ()
-    return not all(is_marked_by(provider, state.served) for provider in providers)
+    return bool(state.deployed_by) or not all(is_marked_by(provider, state.served) for provider in providers)
 
 
 class _Entry(NamedTuple):

@@ -32,7 +32,7 @@ from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown
 
-from . import provider_gate, web_server
+from . import deployed, provider_gate, web_server
 from .lookup_cache import ObjectCache
 from .mapping_gate import with_working_rules
 from .observe_objects import with_objects
@@ -51,9 +51,13 @@ async def observe(ctx: ReconcileContext, subject: Subject, *, monitors: bool) ->
     state = with_lineage(_with_fallback(ctx, state, inputs), cloud)
     metrics.document(backend.key, state.details.document, ctx.now())
 
+    if cloud and cloud.spec.deployed_by and backend.spec.oidc:
+        state = replace(state, deployed_by=cloud.spec.deployed_by)
+
     state = await _query(ctx, state)
     state = await _with_web_server(ctx, state, cloud) if cloud else await with_draining(ctx, state)
-    return with_working_rules(state)
+    state = with_working_rules(state)
+    return replace(state, deployment_fault=deployed.difference(state)) if state.deployed_by else state
 
 
 def forget(ctx: ReconcileContext, key: Key) -> None:

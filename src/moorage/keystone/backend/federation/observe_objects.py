@@ -83,7 +83,8 @@ async def _original(
     state: FederationState, desired: DesiredObjects, found: FederationObjects, identity: Identity
 ) -> MappingRules | None:
     provider = found.providers.get(desired.provider)
-    if markers.is_marked_by(provider, state.served) or recorded_provider(state.served, desired.provider):
+    is_known = markers.is_marked_by(provider, state.served) or recorded_provider(state.served, desired.provider)
+    if is_known and not state.deployed_by:
         adopted = adoption_of(state.served)
         id = adopted.mapping if adopted else None
     else:

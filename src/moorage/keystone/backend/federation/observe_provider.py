@@ -68,7 +68,8 @@ def served_endpoints(ctx: ReconcileContext, backend: KeystoneIdentityBackend, in
 
 def _endpoints(backend: KeystoneIdentityBackend, files: ServedFiles, inputs: RenderInputs) -> Endpoints:
     if oidc := backend.spec.oidc:
-        return {item.role: item for item in oidc_endpoints(oidc, files, inputs.base)}
+        deployed_by = inputs.external.deployed_by if inputs.external else None
+        return {item.role: item for item in oidc_endpoints(oidc, files, inputs.base, deployed_by)}
     if saml := backend.spec.saml:
         return {item.role: item for item in saml_endpoints(saml, files.document)}
     return {}

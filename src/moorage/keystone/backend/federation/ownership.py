@@ -34,6 +34,8 @@ def desired_and_observed(state: FederationState) -> tuple[DesiredObjects, Federa
 
 def is_owned(state: FederationState, provider: IdentityProvider) -> bool:
     """Whether the provider has the backend's marker, or is in its domain and recorded, inherited or adopted."""
+    if state.deployed_by:
+        return False
     if f"uid {state.served.metadata.uid}" in provider.description:
         return True
     if provider.domain_id != state.domain_id or (state.is_external and owner_of(provider)):

@@ -49,11 +49,11 @@ from moorage.runtime.spec import Event, Report
 
 from .adoption import adoption_after
 from .applied import applied_after, released_groups
-from .decide import DOMAIN_RULES
+from .decide import DOMAIN_RULES, rules_for
 from .decide_config import config_rules
 from .decide_deletion import logins_are_disabled
-from .decide_mappings import MAPPING_RULES, nothing_is_foreign
-from .decide_objects import OBJECT_RULES
+from .decide_mappings import nothing_is_foreign
+from .deployed import provider_is_in_domain
 from .hand_edits import bypassed_edit
 from .health import provider_checks
 from .mapping_gate import held_rules
@@ -80,7 +80,7 @@ def report(state: FederationState, outcome: Outcome) -> Report:
     status |= ownership_status(state) | accepted_status(state, in_effect=objects.is_true or _has_users(state))
 
     # Held rules, schemas and removals come last, because they delay nothing else.
-    objects_result = evaluate(OBJECT_RULES, state) if objects.reason == CHANGE_HELD_BACK else None
+    objects_result = evaluate(rules_for(state).objects, state) if objects.reason == CHANGE_HELD_BACK else None
     settings = first_hold(domain_result, objects_result, config_result)
     held = combined((settings, held_rules(state), _held_schema(state), suspected_typo(state), held_ownership(state)))
 
@@ -102,6 +102,9 @@ def _records(state: FederationState) -> JsonObject:
 
 def _applied_record(state: FederationState, objects: FederationObjects) -> Applied:
     settled = evaluate(DOMAIN_RULES, state) is None
+    if state.deployed_by:
+        return applied_after(state, creating=settled and provider_is_in_domain(state) is None)
+
     creating = settled and bool(state.desired_objects.rules) and not nothing_is_foreign(state) and not objects.taken_by
     return applied_after(state, creating=creating)
 
@@ -141,10 +144,13 @@ def _federated(state: FederationState, domain: Condition, result: RuleResult) ->
             _without_lookup(state, type_, domain, result) for type_ in (FEDERATION_OBJECTS_READY, MAPPINGS_READY)
         )
     objects = _condition(
-        state, FEDERATION_OBJECTS_READY, OBJECT_RULES, ("FederationObjectsProvisioned", _objects_message(state))
+        state,
+        FEDERATION_OBJECTS_READY,
+        rules_for(state).objects,
+        ("FederationObjectsProvisioned", _objects_message(state)),
     )
     mappings = _condition(
-        state, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_message(state, state.objects))
+        state, MAPPINGS_READY, rules_for(state).mappings, ("MappingsApplied", _mappings_message(state, state.objects))
     )
     return objects, _cautioned(state, _of_applied_generation(state, mappings))
 
@@ -220,7 +226,7 @@ def _details(state: FederationState) -> JsonObject:
 
 def _deletion_conditions(state: FederationState) -> Sequence[Condition]:
     """Report a disabled provider immediately, because the Keystone controller waits for it before changing pods."""
-    if is_released(state.served) or not logins_are_disabled(state):
+    if is_released(state.served) or state.deployment_fault or not logins_are_disabled(state):
         return state.stored_conditions
     closed = conditions.false(FEDERATION_OBJECTS_READY, "IdentityProviderDisabled", "nobody can log in any more")
     if state.admin_fault:

@@ -44,12 +44,16 @@ class FederationState(BackendState):
         objects: None if Keystone was not queried.
         provider: the probe results of the served endpoints.
         web_server_fault: why an ExternalKeystone cannot serve the logins.
+        deployed_by: the tool that writes the provider, mapping and protocol, or "" if Moorage does.
+        deployment_fault: what that tool has yet to write.
     """
 
     objects: FederationObjects | None = None
     details: StatusDetails = StatusDetails()
     provider: tuple[Check, ...] = ()
     web_server_fault: str = ""
+    deployed_by: str = ""
+    deployment_fault: str = ""
 
     creates_groups = True
     teardown_failure = "FederationTeardownFailed"

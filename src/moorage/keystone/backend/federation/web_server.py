@@ -48,15 +48,19 @@ async def _redirect_fault(
         if "location" not in response.headers:
             return f"{start} responds with {response.status} instead of a redirect to the provider"
         url = urljoin(url, response.headers["location"])
-        if not url.startswith(f"{base}/v3/"):
+        if not url.startswith(f"{base}/") or _is_providers(url, document):  # the two may share an origin
             break
 
     clients = parse_qs(urlsplit(url).query).get("client_id")
     if desired.client_id and clients and desired.client_id not in clients:
         return f"{start} redirects with another client ID than spec.oidc.clientID"
 
+    return "" if _is_providers(url, document) else f"{start} redirects to an address that is not the provider's"
+
+
+def _is_providers(url: str, document: Document) -> bool:
     endpoints = html.unescape(document.content.decode(errors="replace")).replace("\\/", "/")
-    return "" if url.partition("?")[0] in endpoints else f"{start} redirects to an address that is not the provider's"
+    return url.partition("?")[0] in endpoints
 
 
 async def _method_fault(http: Servers, keystone: ExternalKeystone, tls: ssl.SSLContext | None, protocol: str) -> str:

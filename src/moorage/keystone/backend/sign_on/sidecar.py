@@ -176,6 +176,11 @@ def auth_path(provider: str, protocol: str) -> str:
     return f"/v3/OS-FEDERATION/identity_providers/{provider}/protocols/{protocol}/auth"
 
 
+def redirect_path(deployed_by: str | None) -> str:
+    """kolla-ansible's Apache has a redirect URI of its own."""
+    return "/redirect_uri" if deployed_by else REDIRECT_PATH
+
+
 def websso_path(provider: str, protocol: str) -> str:
     """Return the login path for browsers."""
     return f"/v3/auth/OS-FEDERATION/identity_providers/{provider}/protocols/{protocol}/websso"
