@@ -11,8 +11,10 @@ from click.testing import CliRunner
 from tests.fakes.exchange import Response, redirect
 from tests.fakes.idp import FakeIdp, Realm
 from tests.fakes.served import served
+from tests.keystone.state.harness import NEEDS_A_CLUSTER
 from tests.real.certificates import Authority
 
+from moorage.app.export.run import export_files
 from moorage.app.lint import lint_manifests
 from moorage.cli.init import command
 from moorage.core.errors import ExternalError, InputError
@@ -285,3 +287,26 @@ def test_plain_starter_points_out_its_example_addresses():
 def test_pairwise_subjects_draw_a_note(provider):
     provider.publish(subject_types_supported=["pairwise"])
     assert "--id-claim" in provider.init("--cli-client-id", "cli")
+
+
+def test_existing_cloud_needs_no_daemon(provider):
+    output = init("externalkeystone") + provider.init(*ROLE, "staff", "--cli-client-id", "cli")
+    assert "--state cloud.state" in output
+    assert not NEEDS_A_CLUSTER.search(output)
+
+
+def test_kolla_ansible_has_its_own_redirect_uri_and_commands(provider):
+    init("externalkeystone", "--deployed-by", "kolla-ansible")
+    output = provider.init(*ROLE, "staff")
+
+    assert "/identity/redirect_uri\n" in output
+    assert [line.split()[1] for line in output.splitlines()[-4:]] == ["apply", "export", "reconfigure", "apply"]
+    assert not NEEDS_A_CLUSTER.search(output)
+    assert not spec().oidc.accepts_bearer_tokens
+
+
+def test_export_needs_no_second_download(provider):
+    init("externalkeystone", "--deployed-by", "kolla-ansible")
+    provider.init()
+
+    assert export_files(["cloud"], Path("out"), "plain", ()).refused == ()

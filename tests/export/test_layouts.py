@@ -129,7 +129,9 @@ def test_kolla_virtual_host_includes_the_federation_files(tmp_path):
     rendered = jinja(
         files["config/keystone/httpd-keystone.conf"], role_path="/role", lookup=lambda _, path: stock[path]
     )
-    assert rendered == f"<VirtualHost *:5000>\n    {INCLUDE.decode()}</VirtualHost>\n"
+    modules, host = rendered.split("</IfModule>\n")
+    assert modules.index("<IfFile") < modules.index("LoadModule lua_module") < modules.index("</IfFile>")
+    assert host == f"<VirtualHost *:5000>\n    {INCLUDE.decode()}</VirtualHost>\n"
     assert read_options(tmp_path, files["config/keystone.conf"], "auth", "methods")["methods"].endswith(",openid")
 
 

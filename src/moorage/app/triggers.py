@@ -78,7 +78,7 @@ def held_change(obj: JsonObject) -> HeldChange:
         held = _from_older_operator(status)
 
     if held is None:
-        raise RefusedError(subject, "no change is held back", "`moorage status` shows its state")
+        raise RefusedError(subject, "no change is held back", "Apply the change first, and read its outcome")
     if not held.revision:
         why = f"this change cannot be forced: {held.message}"
         raise RefusedError(subject, why, "Fix the cause, or revert the edit")

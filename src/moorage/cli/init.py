@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import sys
 from functools import partial
 from pathlib import Path
@@ -18,6 +19,7 @@ from moorage.core.unfilled import MARKER
 
 if TYPE_CHECKING:
     from moorage.app.starters.parents import Destination
+    from moorage.app.starters.result import Inspected
 
 _FILE = click.Path(path_type=Path)
 _EXAMPLE_ADDRESS: Final = re.compile(r"(?m)^[^#\n]*example\.(org|com)")
@@ -41,6 +43,7 @@ _MODES: Final = {
         "https://idp.example.org",
     ),
     "saml": _Mode("metadata", _PROVIDER, "https://idp.example.org/metadata"),
+    "externalkeystone": _Mode("deployed_by"),
     "keystone": _Mode("public_url", ("dashboards",), "https://keystone.example.org/v3"),
 }
 
@@ -85,6 +88,7 @@ _MODES: Final = {
 @click.option(
     "--dashboard", "dashboards", multiple=True, metavar="URL", help="Trust this /auth/websso/ URL. Repeatable."
 )
+@click.option("--deployed-by", type=click.Choice(["kolla-ansible"]), help="Tool that deploys an ExternalKeystone.")
 @click.pass_context
 def command(
     context: click.Context,
@@ -113,6 +117,7 @@ def command(
     Example:  moorage init keystone
     """
     from moorage.app.new_files import create_files
+    from moorage.app.saved_documents import save_document
     from moorage.app.starters import DIRECTORIES, STARTERS, destination_of, starter_file
     from moorage.app.starters.public_access import PublicAccess
 
@@ -133,10 +138,12 @@ def command(
     if parent.is_ambiguous:
         print_warning(f"{out} has several services, so the backend refers to {parent.kind} {parent.name}; check that")
 
+    deployed_by = given.pop("deployed_by", "")
+    discovery = None
     if given and starter != "keystone":
-        text = _inspect(destination, given, to_file=out is not None)
+        text, _, discovery = _inspect(destination, given, to_file=out is not None)
     else:
-        _, text = starter_file(kind, name, namespace, out, PublicAccess(**given))
+        _, text = starter_file(kind, name, namespace, out, PublicAccess(**given), deployed_by)
 
     if out is None:
         click.echo(text, nl=False)
@@ -144,12 +151,33 @@ def command(
 
     (path,) = create_files(out, {destination.file_name: text})
     click.echo(f"wrote {path}")
+    if discovery and parent.is_external and (warning := save_document(out, *discovery)):
+        print_warning(warning)
 
     unfinished = ["the <REPLACE ...> values"] if MARKER.search(text) else []
     if not given and _EXAMPLE_ADDRESS.search(text):
         unfinished.append("the example addresses")
     edit = f"Replace {' and '.join(unfinished)}" if unfinished else "Review it"
-    click.echo(f"{edit}, then run: moorage apply --wait -f {path}", err=True)
+    click.echo(f"{edit}, then {_next_step(destination, out)}", err=True)
+
+
+def _next_step(destination: Destination, out: Path) -> str:
+    from moorage.app.starters.parents import find_parent
+
+    folder = shlex.quote(str(out))
+    state = shlex.quote(f"{out.resolve().name}.state")
+    apply = f"moorage apply {folder} --os-cloud kolla-admin --state {state} --current /etc/kolla"
+    export = f"moorage export {folder} --layout kolla-native --out /etc/kolla"
+
+    if destination.starter == "externalkeystone":
+        return f"add a backend, as with: moorage init ldap --out {folder}"
+    if destination.parent.deployed_by:
+        return "\n  ".join(("run:", apply, export, "kolla-ansible reconfigure -i INVENTORY --tags keystone", apply))
+    if destination.parent.is_external:
+        return f"run: moorage apply {folder} --os-cloud CLOUD --state {state} --out files"
+    if destination.starter in ("nfs", "rbd") and find_parent(out, ("ExternalKeystone",), None).deployed_by:
+        return f"run: {export}"
+    return f"run: moorage apply --wait -f {out / destination.file_name}"
 
 
 def _check_options(context: click.Context, starter: str, given: dict[str, Any]) -> None:
@@ -165,8 +193,8 @@ def _check_options(context: click.Context, starter: str, given: dict[str, Any]) 
             raise InputError(flags[name], f"needs {needed}", f"Name the server, as in {needed} {mode.example}")
 
 
-def _inspect(destination: Destination, given: dict[str, Any], *, to_file: bool) -> str:
-    """Print the report, and return the manifests."""
+def _inspect(destination: Destination, given: dict[str, Any], *, to_file: bool) -> Inspected:
+    """Read the server, and print the report."""
     hide_secrets = not to_file and sys.stdout.isatty()
     report = partial(click.echo, err=not to_file)
 
@@ -182,4 +210,4 @@ def _inspect(destination: Destination, given: dict[str, Any], *, to_file: bool) 
         inspected = inspect_provider(ProviderFlags(**given), destination, report, hide_secrets=hide_secrets)
 
     report("\n".join(inspected.report))
-    return inspected.manifests
+    return inspected

@@ -107,7 +107,7 @@ def change_cloud(options: StateOptions, request: Request, *, dry_run: bool, curr
         result = session.apply(plan, runner, _show_new_plan, ask)
 
     _print(result, options.out)
-    raise click.exceptions.Exit(1 if result.problems else 0)
+    raise click.exceptions.Exit(1 if result.problems or result.next_steps else 0)
 
 
 def _show_new_plan(plan: Report) -> None:
@@ -116,9 +116,8 @@ def _show_new_plan(plan: Report) -> None:
 
 def _print(result: Result, out: Path | None) -> None:
     from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
-    from moorage.runtime.logs import for_command
 
-    lines = ["", *result.outcomes]
+    lines = ["", *result.outcomes, *(f"next step: {step}" for step in result.next_steps)]
     if out and result.files:
         lines += [f"{'wrote' if (out / name).exists() else 'removed'} {out / name}" for name in result.files]
         places = {"domains": "[identity] domain_config_dir", "federation": HOST_DIRECTORY}
@@ -130,4 +129,4 @@ def _print(result: Result, out: Path | None) -> None:
         click.echo(printable(line))
     for label, messages in (("warning", result.warnings), ("error", result.problems)):
         for message in messages:
-            click.echo(printable(f"{label}: {for_command(message)}"), err=True)
+            click.echo(printable(f"{label}: {message}"), err=True)

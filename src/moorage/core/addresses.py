@@ -19,6 +19,7 @@ _PRIVATE: Final[tuple[Network, ...]] = tuple(
     map(ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7", str(_NAT64)))
 )
 """Allowed by any allowlist entry that contains the address."""
+_PRIVATE_METADATA: Final = tuple(map(ip_address, ("100.100.100.200", "fd00:ec2::254", "fd20:ce::254")))
 _GLOBAL_6: Final = IPv6Network("2000::/3")
 _NEVER: Final[tuple[tuple[Network, str], ...]] = tuple(
     (ip_network(network), what)
@@ -124,6 +125,14 @@ def refusal(address: str, port: int, allowed: Iterable[Network]) -> str:
     except ValueError:
         return "it is not an IP address"
     return _refusal(parsed, tuple(allowed))
+
+
+def own_network(address: str) -> tuple[Network, ...]:
+    """Return the allowlist for just this address, if it is private and no cloud's metadata service."""
+    parsed = _address(address)
+    if parsed is None or parsed in _PRIVATE_METADATA or not any(parsed in item for item in _PRIVATE):
+        return ()
+    return (ip_network(parsed),)
 
 
 def _refusal(address: Address, allowed: tuple[Network, ...]) -> str:

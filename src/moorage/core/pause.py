@@ -18,7 +18,7 @@ def is_paused(obj: JsonObject) -> bool:
     return str(annotations.get(PAUSE, "false")).lower() != "false"
 
 
-def pause_message(obj: JsonObject, related: Iterable[JsonObject | None]) -> str:
+def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_command: bool = False) -> str:
     """Explain the pause of the object, or of a related one that it shares. Return "" if there is none."""
     paused = next((item for item in (obj, *related) if item is not None and is_paused(item)), None)
     if paused is None:
@@ -28,5 +28,5 @@ def pause_message(obj: JsonObject, related: Iterable[JsonObject | None]) -> str:
     who = "it" if paused is obj else f"{paused['kind']} {key.name}"
     effect = "its deletion waits" if is_terminating(obj) else "nothing is checked, repaired or rotated"
     namespace = f" -n {key.namespace}" if key.namespace else ""
-    command = f"moorage resume {paused['kind']}/{key.name}{namespace}"
-    return f"{who} is paused, so {effect}; to continue, remove the annotation {PAUSE} or, on a cluster, run `{command}`"
+    resume = "" if is_command else f" or, on a cluster, run `moorage resume {paused['kind']}/{key.name}{namespace}`"
+    return f"{who} is paused, so {effect}; to continue, remove the annotation {PAUSE}{resume}"

@@ -59,7 +59,7 @@ class Sessions:
     """Provides aiohttp sessions by purpose, the API clients (`calls`) and SSRF-protected fetches.
 
     `allowed` lists the non-public networks that `fetch`, `send` and the API clients for user-supplied URLs (`guarded`)
-    may reach. A command passes its own `guarded`.
+    may reach. A command passes its own `guarded`, and the `declared` URLs of `Guard`.
     """
 
     def __init__(
@@ -69,10 +69,11 @@ class Sessions:
         fence: Callable[[], None] | None = None,
         allowed: tuple[Network, ...] = (),
         guarded: Servers | None = None,
+        declared: tuple[str, ...] = (),
     ) -> None:
         self._resolver = resolver
         self._fence = fence
-        self._guard = Guard(allowed, resolver)
+        self._guard = Guard(allowed, resolver, declared=declared)
         self.send = self._guard.send
         self.calls = Calls(resolver=resolver, fence=fence)
         self._guarded = Calls(resolver=resolver, fence=fence, socket_factory=self._guard.api_socket)

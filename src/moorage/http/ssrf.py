@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 
 import aiohttp
@@ -24,7 +24,7 @@ import structlog
 from aiohttp.abc import AbstractResolver
 from yarl import URL
 
-from moorage.core.addresses import Network, port_refusal, refusal
+from moorage.core.addresses import Network, own_network, port_refusal, refusal
 from moorage.core.backoff import parse_retry_after
 from moorage.core.urls import without_user
 
@@ -66,11 +66,15 @@ class Reply:
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """Fetches from public addresses and the `allowed` networks, within `time` seconds. Fetches share no state."""
+    """Fetches from public addresses and the `allowed` networks, within `time` seconds. Fetches share no state.
+
+    An HTTPS server that one of the `declared` URLs names may also have a private address.
+    """
 
     allowed: tuple[Network, ...] = ()
     resolver: AbstractResolver | None = None
     time: float = TIMEOUT
+    declared: tuple[str, ...] = ()
 
     async def fetch(self, url: str, *, limit: int, roots: bytes | None = None) -> bytes:
         """GET a body of at most `limit` bytes after decompression. `roots` (PEM) replaces the system's CAs.
@@ -116,7 +120,7 @@ class Guard:
         try:
             async with (
                 asyncio.timeout(self.time),
-                self._session(tls) as session,
+                self._session(tls, is_declared=self._declares(_target(url))) as session,
                 session.request(method, _target(url), data=form, headers=headers, allow_redirects=False) as response,
             ):
                 yield response
@@ -128,13 +132,17 @@ class Guard:
             )
             raise FetchFailed(without_user(url)) from None
 
-    def _session(self, tls: ssl.SSLContext | bool) -> aiohttp.ClientSession:
+    def _declares(self, target: URL) -> bool:
+        servers = {(url.host, url.port) for url in (URL(item) for item in self.declared if not unusable(item))}
+        return target.scheme == "https" and (target.host, target.port) in servers
+
+    def _session(self, tls: ssl.SSLContext | bool, *, is_declared: bool) -> aiohttp.ClientSession:
         connector = Connector(
             resolver=self.resolver or SystemResolver(),
             ssl=tls,
             use_dns_cache=False,
             force_close=True,
-            socket_factory=self._socket,
+            socket_factory=partial(self._socket, is_declared=is_declared),
         )
         return aiohttp.ClientSession(
             connector=connector,
@@ -153,12 +161,14 @@ class Guard:
             _log.warning("connection refused by policy", why=str(error))
             raise PermissionError(errno.EACCES, _NOT_PERMITTED) from None
 
-    def _socket(self, info: aiohttp.AddrInfoType) -> socket.socket:
+    def _socket(self, info: aiohttp.AddrInfoType, *, is_declared: bool = False) -> socket.socket:
         """Check the address that aiohttp is about to connect to, and create its socket."""
         family, kind, protocol, _, address = info
         if family not in (socket.AF_INET, socket.AF_INET6):
             raise PermissionError(f"address family {family} is not allowed")
-        if why := refusal(str(address[0]), int(address[1]), self.allowed):
+
+        allowed = self.allowed + (own_network(str(address[0])) if is_declared else ())
+        if why := refusal(str(address[0]), int(address[1]), allowed):
             raise PermissionError(f"{address[0]} is not allowed: {why}")
         return socket.socket(family, kind, protocol)
 

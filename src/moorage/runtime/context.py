@@ -110,6 +110,7 @@ class ReconcileContext:
         turns: the released name of `locks`.
         cluster: the target cluster on which built-in kinds are read and written; empty for the operator's own.
         proxy: reaches the workloads of that target cluster. Controllers use `workloads`.
+        is_command: whether a command runs the controllers, so that messages must not refer to a cluster.
     """
 
     client: Client
@@ -124,6 +125,7 @@ class ReconcileContext:
     cluster: str = ""
     proxy: WorkloadHttp | None = field(default=None, repr=False)
     probes: Prober = field(default_factory=Prober, repr=False)
+    is_command: bool = False
     _settled: dict[tuple[ResourceType, Key], tuple[str, str]] = field(default_factory=dict, init=False, repr=False)
 
     def now(self) -> datetime:

@@ -71,8 +71,3 @@ def configure_for_command() -> None:
 
     configure(json=False, level="warning")
     structlog.configure(processors=[structlog.processors.format_exc_info, redact, render])
-
-
-def for_command(message: str) -> str:
-    """Reword a controller's message for a command, which has no operator."""
-    return message.replace("the operator's log", "the warning on standard error")

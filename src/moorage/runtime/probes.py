@@ -249,5 +249,5 @@ async def _run(probe: Probe) -> Check:
         return Check(probe.name, Result.UNREACHABLE, "ProbeTimeout", f"the check {probe.name} timed out", probe.target)
     except Exception as error:  # noqa: BLE001  a library's error must not end the probing
         log_failure(f"probe-{probe.name}", error)
-        message = f"the check {probe.name} failed unexpectedly; see the operator's log"
+        message = f"the check {probe.name} failed unexpectedly; see Moorage's log on standard error"
         return Check(probe.name, Result.UNTESTABLE, "ProbeNotPossible", message, probe.target)

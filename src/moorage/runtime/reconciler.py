@@ -272,7 +272,7 @@ class Reconciler:
         return Waiting(UNAVAILABLE, message, after=_TARGET_POLL)
 
     async def _reconcile(self, shared: ReconcileContext, key: Key, obj: JsonObject) -> Outcome:
-        if paused := pause_message(obj, self.spec.paused_with(obj, shared.cache)):
+        if paused := pause_message(obj, self.spec.paused_with(obj, shared.cache), is_command=shared.is_command):
             await self._report_not_ready(obj, PAUSED, paused)
             return Waiting(PAUSED, paused, after=_PAUSE_POLL)
 

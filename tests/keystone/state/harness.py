@@ -1,6 +1,7 @@
 """Run the commands that take `--state` in this process, against a stub cloud and a simulated directory."""
 
 import asyncio
+import re
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,9 +15,16 @@ from tests.keystone.state.stub import CloudWithServices
 
 from moorage.apiserver.patch import merge_patch
 from moorage.cli import apply, delete, force_rollout, plan, reconcile
+from moorage.cli.keystone import explain_login
 from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 
 COMMANDS = {module.command.name: module.command for module in (apply, delete, force_rollout, plan, reconcile)}
+COMMANDS["explain-login"] = explain_login.command
+NEEDS_A_CLUSTER = re.compile(
+    r"Secret \S+-(domains|federation)|\bpods?\b|kubectl|finalizer|operator's|--wait"
+    r"|moorage (status|tree|logs|reconcile|pause|resume|get|up|run|secret|keystone credentials)\b"
+)
+"""No output of any test that uses a Site may match."""
 NOBODY = "(ou=nobody)"
 
 
@@ -75,6 +83,7 @@ class Site:
             done = await asyncio.to_thread(invoke, COMMANDS[command], arguments)
 
         assert status in (None, done.exit_code), done.output
+        assert not NEEDS_A_CLUSTER.search(done.output), done.output
         return done.output
 
     def _probe(self, target):

@@ -23,6 +23,14 @@ _HTTPD_TEMPLATE: Final = f"""\
    | replace('</VirtualHost>', '    {identity_parts.INCLUDE}
 </VirtualHost>') }}}}
 """
+_LOAD_LUA: Final = """\
+{# For the page of a test login. kolla's Debian and Ubuntu images have this module, but do not load it. #}
+<IfModule !lua_module>
+    <IfFile /usr/lib/apache2/modules/mod_lua.so>
+        LoadModule lua_module /usr/lib/apache2/modules/mod_lua.so
+    </IfFile>
+</IfModule>
+"""
 _MERGE_GLOBALS: Final = "Merge into globals.yml. Append to each list: this file alone would replace its entries."
 
 
@@ -85,14 +93,14 @@ def _federation_conditions(identity: Identity, current: Deployment) -> Output:
 def _virtual_host(current: Deployment) -> File | Step:
     name = "keystone/httpd-keystone.conf"
     existing = current.file("keystone/*/httpd-keystone.conf") or current.file(name)
-    if existing and existing.text != _HTTPD_TEMPLATE:
+    if existing and existing.text.removeprefix(_LOAD_LUA) != _HTTPD_TEMPLATE:
         return Step(f"Make sure that `{identity_parts.INCLUDE}` ends the <VirtualHost> of {existing.label}.")
 
     instruction = (
         f"Copy to {CONFIG}/{name}. If that exists, add `{identity_parts.INCLUDE}` at the end of its <VirtualHost>"
         " instead."
     )
-    return File(f"config/{name}", _HTTPD_TEMPLATE.encode(), instruction)
+    return File(f"config/{name}", (_LOAD_LUA + _HTTPD_TEMPLATE).encode(), instruction)
 
 
 def _federation_variables(current: Deployment) -> JsonObject:

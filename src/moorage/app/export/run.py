@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from moorage.app.lint import admit_files
 from moorage.app.output_folder import replace_files
 from moorage.app.projected import documents
+from moorage.app.saved_documents import saved_documents
 from moorage.cinder.export import VolumeBackend, volume_backends
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
@@ -73,7 +74,7 @@ def export_files(
 ) -> ExportSummary:
     """Export, unless the `current` configuration has a conflict whose reason is not `accepted`."""
     in_place = layout == IN_PLACE
-    fetched = Documents(documents(document), datetime.now(UTC))
+    fetched = Documents(saved_documents(paths) | documents(document), datetime.now(UTC))
     found = admit_files(paths)
     references = References(found.others)
     passphrase = _kept_passphrase(out) or secrets.token_urlsafe(32)

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager, suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, Protocol, TypeVar
 
+from moorage.app.cluster import Target as Cluster
+from moorage.app.cluster import with_client
 from moorage.app.credentials import is_on_one_machine, read_credentials
+from moorage.app.keystone.device_login import read_public_base
 from moorage.app.service_lookup import find_keystone
 from moorage.core.cluster_domain import service_of
 from moorage.core.errors import InputError, MoorageError, RefusedError
@@ -26,10 +28,10 @@ from moorage.keystone.backend.holds.identity_gate import gate
 from moorage.keystone.backend.ldap import variant
 from moorage.keystone.backend.ldap.result import ProbeResult
 from moorage.keystone.backend.ldap.target import Target, target_of
-from moorage.keystone.backend.render_inputs import Fault, RenderInputs
+from moorage.keystone.backend.render_inputs import STAND_IN, Fault, RenderInputs
 from moorage.keystone.login.cloud import read_keystone_user
 from moorage.keystone.login.directory import read_user
-from moorage.keystone.login.facts import DirectoryUser, Facts, KeystoneUser, NoAnswer
+from moorage.keystone.login.facts import NO_BIND_ACCOUNT, DirectoryUser, Facts, KeystoneUser, NoAnswer
 from moorage.keystone.login.precautions import held_settings, keystone_risk, recorded_refusal
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap
@@ -47,6 +49,55 @@ _MAX_NAME: Final = 255
 _now: Final = partial(datetime.now, UTC)
 
 
+class Site(NamedTuple):
+    public_base: str
+    deployed_by: str | None
+
+
+class Source(Protocol):
+    """Provides the backends, their Secrets and the access to Keystone."""
+
+    has_daemon: bool
+
+    def backend(self, name: str | None, *, prefer_ldap: bool) -> KeystoneIdentityBackend: ...
+    def directory(self, backend: KeystoneIdentityBackend, ldap: Ldap, /) -> Target: ...
+    def ask(self, backend: KeystoneIdentityBackend, read: Callable[[Identity], Awaitable[_T]], /) -> _T | NoAnswer: ...
+    def site(self, backend: KeystoneIdentityBackend, /) -> Site: ...
+    def may_cache(self, backend: KeystoneIdentityBackend, /) -> bool: ...
+
+
+@dataclass
+class ClusterSource:
+    """No connection stays open between calls, because a test login can take minutes."""
+
+    cluster: Cluster
+    has_daemon = True
+
+    def backend(self, name: str | None, *, prefer_ldap: bool) -> KeystoneIdentityBackend:
+        search = self.cluster.namespace is None
+        return with_client(self.cluster, partial(find_backend, name=name, search=search, prefer_ldap=prefer_ldap))
+
+    def directory(self, backend: KeystoneIdentityBackend, ldap: Ldap) -> Target:
+        return with_client(self.cluster, lambda client, _: _target(client, backend, ldap))
+
+    def ask(self, backend: KeystoneIdentityBackend, read: Callable[[Identity], Awaitable[_T]]) -> _T | NoAnswer:
+        return with_client(self.cluster, lambda client, _: ask_keystone(client, backend, read))
+
+    def site(self, backend: KeystoneIdentityBackend) -> Site:
+        return with_client(self.cluster, lambda client, _: _site(client, backend))
+
+    def may_cache(self, backend: KeystoneIdentityBackend) -> bool:
+        return with_client(self.cluster, lambda client, _: _may_cache(client, backend))
+
+
+def matching(
+    backends: Iterable[KeystoneIdentityBackend], name: str | None, *, prefer_ldap: bool
+) -> list[KeystoneIdentityBackend]:
+    if name:
+        return [item for item in backends if item.metadata.name == name]
+    return [item for item in backends if bool(item.spec.ldap) == prefer_ldap]
+
+
 def check_name(argument: str, value: str) -> None:
     if not value.strip() or len(value) > _MAX_NAME or has_controls(value):
         rule = f"must have 1 to {_MAX_NAME} characters of UTF-8 text, and no control characters"
@@ -60,11 +111,7 @@ async def find_backend(
 
     With `search`, look in all namespaces if this one has no match.
     """
-
-    def matches(backends: Iterable[KeystoneIdentityBackend]) -> list[KeystoneIdentityBackend]:
-        if name:
-            return [item for item in backends if item.metadata.name == name]
-        return [item for item in backends if bool(item.spec.ldap) == prefer_ldap]
+    matches = partial(matching, name=name, prefer_ldap=prefer_ldap)
 
     local = visible = (await client.list(BACKEND, namespace)).items
     if search and not matches(local):
@@ -84,17 +131,20 @@ async def find_backend(
     return found[0]
 
 
-async def gather_facts(client: Client, declared: KeystoneIdentityBackend, user: str, project: str) -> Facts:
+def gather_facts(source: Source, declared: KeystoneIdentityBackend, user: str, project: str) -> Facts:
     backend = gate(declared).backend
     ldap = backend.spec.ldap
     assert ldap is not None
 
-    target = await _target(client, backend, ldap)
+    target = source.directory(backend, ldap)
     directory: DirectoryUser | ProbeResult
     if refusal := held_settings(backend) or recorded_refusal(backend, _now()):
         directory = refusal
+    elif target.password.reveal() == STAND_IN:
+        why = f"the manifests lack the bind account {ldap.bind_credentials_secret_ref.name}"
+        directory = ProbeResult("Unknown", NO_BIND_ACCOUNT, why)
     else:
-        directory = await asyncio.to_thread(read_user, target, ldap, user)
+        directory = read_user(target, ldap, user)
 
     keystone: KeystoneUser | NoAnswer
     if risk := keystone_risk(backend, directory, _now()):
@@ -102,10 +152,22 @@ async def gather_facts(client: Client, declared: KeystoneIdentityBackend, user: 
     else:
         outer_groups = directory.outer_groups if isinstance(directory, DirectoryUser) else ()
         domain = backend.spec.domain.name
-        keystone = await ask_keystone(
-            client, backend, lambda identity: read_keystone_user(identity, domain, user, project, outer_groups)
+        keystone = source.ask(
+            backend, lambda identity: read_keystone_user(identity, domain, user, project, outer_groups)
         )
-    return Facts(user, project, backend, target, directory, keystone, _now(), await _may_cache(client, backend))
+
+    may_cache = source.may_cache(backend)
+    return Facts(user, project, backend, target, directory, keystone, _now(), may_cache, source.has_daemon)
+
+
+async def _site(client: Client, backend: KeystoneIdentityBackend) -> Site:
+    base = await read_public_base(client, backend)
+    reference = backend.spec.keystone_ref
+    if not reference.is_external:
+        return Site(base, None)
+
+    keystone = await client.get(EXTERNAL, Key(backend.metadata.namespace, reference.name))
+    return Site(base, keystone.spec.deployed_by)
 
 
 async def _may_cache(client: Client, backend: KeystoneIdentityBackend) -> bool:
@@ -123,15 +185,19 @@ async def _may_cache(client: Client, backend: KeystoneIdentityBackend) -> bool:
 async def _target(client: Client, backend: KeystoneIdentityBackend, ldap: Ldap) -> Target:
     namespace = backend.metadata.namespace
     stored = {name: await _secret(client, namespace, name) for name in variant.secrets(backend)}
+    target = directory_target(backend, ldap, stored)
+    return replace(target, addresses=await _machine_addresses(client, target.urls))
+
+
+def directory_target(backend: KeystoneIdentityBackend, ldap: Ldap, stored: Mapping[str, JsonObject | None]) -> Target:
     secrets = {name: secret_data(secret) if secret else None for name, secret in stored.items()}
 
     credentials = variant.credentials(ldap, RenderInputs(secrets))
     if isinstance(credentials, Fault):
         raise MoorageError("spec.ldap.bindCredentialsSecretRef", credentials.message, "Create or correct that Secret")
 
-    ca = (secrets[ldap.tls.ca_bundle_secret_ref.name] or {}).get("ca.crt", b"") if ldap.tls else None
-    target = target_of(ldap, backend.spec.extra_options or {}, credentials, ca)
-    return replace(target, addresses=await _machine_addresses(client, target.urls))
+    ca = (secrets.get(ldap.tls.ca_bundle_secret_ref.name) or {}).get("ca.crt", b"") if ldap.tls else None
+    return target_of(ldap, backend.spec.extra_options or {}, credentials, ca)
 
 
 async def _machine_addresses(client: Client, urls: Iterable[str]) -> tuple[tuple[str, str], ...]:

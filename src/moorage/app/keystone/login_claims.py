@@ -6,6 +6,7 @@ import json
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final, NoReturn
 
 import click
@@ -18,6 +19,7 @@ from moorage.keystone.backend.sign_on.sidecar import auth_path
 from moorage.keystone.login.steps import Reason, Step, failed, unknown
 from moorage.keystone.mapping.claim_files import parse_json
 from moorage.keystone.service.federation import claims_page
+from moorage.keystone.types.external import KOLLA_STEPS
 
 _LIMIT: Final = 2**20
 _NO_PAGE: Final = unknown(
@@ -25,27 +27,30 @@ _NO_PAGE: Final = unknown(
     Reason.NO_CLAIMS,
     "the test login did not end on a page of claims",
     "After a 404, enable mod_lua in the cloud's Apache and install the current export."
-    " After another error, read the log of the proxy or the cloud's Apache",
+    " After another error, read the log of the Apache in front of Keystone",
+)
+NO_INFO_PAGE: Final = replace(
+    _NO_PAGE, fix=f"After a 404, {KOLLA_STEPS}. After another error, read keystone-apache-public-error.log"
 )
 
 
-def pasted_claims(link: str) -> Mapping[str, Any] | Step:
+def pasted_claims(link: str, no_page: Step = _NO_PAGE) -> Mapping[str, Any] | Step:
     click.echo("Have the user open this link and log in:\n", err=True)
     click.echo(f"  {printable(link)}\n", err=True)
     click.echo("Paste the page that they see, and press Enter. For an error page, press Ctrl-D.\n", err=True)
 
     text = _read_object()
     if not text.startswith("{"):
-        return _NO_PAGE
+        return no_page
 
     claims = parse_json("the pasted page", text)
-    return _NO_PAGE if list(claims) == ["error"] else claims
+    return no_page if list(claims) == ["error"] else claims
 
 
 def _read_object() -> str:
     """Read standard input until it is complete JSON, or ends."""
     content = bytearray()
-    while line := sys.stdin.buffer.readline(_LIMIT):
+    while line := _read_line():
         content += line
         if len(content) > _LIMIT:
             raise InputError("the pasted page", f"has more than {_LIMIT} bytes", "Paste only the page of claims")
@@ -55,6 +60,18 @@ def _read_object() -> str:
                 json.loads(content)
                 break
     return content.decode("utf-8-sig", errors="replace").strip()
+
+
+def _read_line() -> bytes:
+    if not sys.stdin.isatty():
+        return sys.stdin.buffer.readline(_LIMIT)
+
+    with suppress(ImportError):
+        import readline  # noqa: F401  without it, a terminal cuts off a line after 4 kB
+    try:
+        return f"{input()}\n".encode(errors="replace")
+    except EOFError:
+        return b""
 
 
 class _Intercepted(Exception):
@@ -87,8 +104,8 @@ def bearer_claims(cloud: str, provider: str, protocol: str) -> Mapping[str, Any]
         session = region.get_session()
         url = str(getattr(session.auth, "federated_token_url", ""))
         if not url.endswith(auth_path(provider, protocol)):
-            fix = "Use the entry that `moorage keystone credentials --backend` prints"
-            raise InputError(f"--os-cloud {cloud}", f"does not log in through the provider {provider}", fix)
+            fix = f"Use an entry with identity_provider {provider} and protocol {protocol}"
+            raise InputError(f"cloud {cloud}", f"does not log in through the provider {provider}", fix)
 
         interceptor = _Interceptor()
         session.session.mount(url, interceptor)

@@ -20,7 +20,6 @@ from moorage.core.printable import printable
 from moorage.keystone.backend.directory.config.state import IGNORED
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.openstack.audit.findings import Gap
-from moorage.runtime.logs import for_command
 
 from .changes import Change
 from .overlay import Overlay
@@ -162,9 +161,9 @@ def build_report(
         if state.reason == "Deleting" or not (state.ready or (resources.uses_files and state.reason == IGNORED)):
             force = f"`moorage force-rollout {obj['kind']}/{key_of(obj).name}` after the apply, with its --state or -n"
             message = _REVISION.sub(force, without_notice(state.message))
-            obstacles.append(Obstacle(key_of(obj), state.reason, for_command(message)))
+            obstacles.append(Obstacle(key_of(obj), state.reason, message))
         else:
-            gaps += [Gap("directory", str(key_of(obj)), for_command(probe.message)) for probe in unmet_probes(state)]
+            gaps += [Gap("directory", str(key_of(obj)), probe.message) for probe in unmet_probes(state)]
 
     return Report(url, sorted(changes, key=lambda change: change.backend), obstacles, gaps)
 

@@ -62,6 +62,10 @@ class Resources:
     def uses_files(self) -> bool:
         return EXTERNAL.parse(self.keystone).spec.domain_config == "Files"
 
+    @property
+    def deployed_by(self) -> str | None:
+        return EXTERNAL.parse(self.keystone).spec.deployed_by
+
     def has_files(self, backend: JsonObject) -> bool:
         return self.uses_files or backend["spec"]["type"] != "LDAP"
 
@@ -147,7 +151,7 @@ def usable_manifests(manifests: Iterable[Manifest], namespace: str) -> list[Mani
     ]
 
 
-def ignored_manifests(manifests: Iterable[Manifest]) -> list[str]:
+def ignored_manifests(manifests: Sequence[Manifest]) -> list[str]:
     """Warn about each Moorage resource that a plan does not cover. Raise InputError for a misspelt kind."""
     others = [item for item in manifests if item.kind not in _TYPES]
     for finding in lint_manifests(others, ()).findings:
@@ -155,6 +159,9 @@ def ignored_manifests(manifests: Iterable[Manifest]) -> list[str]:
             raise _invalid(finding)
 
     ours = {kind.kind for kind in KINDS}
+    if any(text_at(item.object, "spec", "deployedBy") for item in manifests):
+        ours.remove("CinderBackend")  # the export takes it from the same folder
+
     why = "is left out, because this command covers only an ExternalKeystone and its backends"
     return [f"{item.place}: {item.kind} {item.key.name} {why}" for item in others if item.kind in ours]
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Final, Self
@@ -17,6 +17,7 @@ from moorage.keystone import backend, external
 from moorage.keystone.backend import causes
 from moorage.keystone.backend.decide import AnyState
 from moorage.keystone.backend.directory.state import DirectoryState
+from moorage.keystone.backend.holds.identity_gate import accepted_backend
 from moorage.keystone.backend.ldap.probe import PENDING
 from moorage.keystone.backend.observe import observe
 from moorage.keystone.backend.render_inputs import Fault
@@ -51,10 +52,11 @@ class Runner:
         self._transport = transport
         self._is_pending = False
 
-        http = Sessions(allowed=allowed, guarded=transport)
+        declared = () if allowed else tuple(_provider_urls(store))  # an explicit list is also a limit
+        http = Sessions(allowed=allowed, guarded=transport, declared=declared)
         now = datetime.now(UTC)  # a stopped clock repeats no probe, and so no failed bind
         probes = Prober(lockouts=lockouts)
-        self.ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, probes=probes)
+        self.ctx = ReconcileContext(store.client, store.cache, http, clock=lambda: now, probes=probes, is_command=True)
 
         controller = replace(backend.CONTROLLER, observe=self._observe)
         self._reconcile_backend = Reconciler(controller, self.ctx, self._note_event, repeats_events=True)
@@ -102,6 +104,17 @@ class Runner:
 
     def _note_event(self, ref: Ref, event: Event) -> None:
         self.events.append((ref.key, event))
+
+
+def _provider_urls(store: Store) -> Iterator[str]:
+    """Include the accepted settings, which stay in use while an edit is held."""
+    declared = [backend.KIND.parse(obj) for obj in store.cache.list(backend.KIND.resource)]
+    for item in (*declared, *filter(None, map(accepted_backend, declared))):
+        if oidc := item.spec.oidc:
+            endpoints = oidc.endpoints.model_dump().values() if oidc.endpoints else ()
+            yield from filter(None, (oidc.issuer, oidc.provider_metadata_url, *endpoints))
+        elif item.spec.saml and item.spec.saml.idp_metadata.url:
+            yield item.spec.saml.idp_metadata.url
 
 
 def _is_pending(state: AnyState) -> bool:

@@ -61,7 +61,7 @@ async def simulate(
     cloud = Overlay(reader)
     cloud.names.update(_recorded_names(resources.backends))
     recognized = set() if resources.has_status else await _take_uids_from_markers(resources.backends, cloud)
-    resources = await with_stored_bind_users(resources, _identity_of(cloud))
+    resources = await with_stored_bind_users(resources, identity_of(cloud))
     files = FileComparison(resources, recognized)
 
     async with _Simulation(resources, cloud, files, allowed, lockouts or Lockouts()) as simulation:
@@ -85,7 +85,7 @@ async def simulate(
     return replace(report, warnings=warnings, remaining=remaining, gaps=[*report.gaps, *unread])
 
 
-def _identity_of(cloud: Overlay) -> Identity:
+def identity_of(cloud: Overlay) -> Identity:
     return Identity(cloud, Login("", "", SecretText("")), Tokens(partial(datetime.now, UTC)))
 
 
@@ -107,7 +107,7 @@ def _recorded_names(backends: list[JsonObject]) -> Iterator[tuple[str, str]]:
 
 async def _take_uids_from_markers(backends: list[JsonObject], cloud: Overlay) -> set[Key]:
     """Assume that an object which is marked with a backend's name belongs to it. Return those backends."""
-    identity = _identity_of(cloud)
+    identity = identity_of(cloud)
     recognized = set()
 
     for obj in backends:
@@ -194,7 +194,7 @@ class _Simulation(Runner):
             after = self._last_states[key]
             assert isinstance(after, FederationState), "a backend's type is immutable"
             try:
-                remaining += await remaining_roles(before, after, _identity_of(self._cloud))
+                remaining += await remaining_roles(before, after, identity_of(self._cloud))
             except IdentityError as error:
                 unread.append(Gap("failed", f"the roles that users of {key} keep", error.why))
 

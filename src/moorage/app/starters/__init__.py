@@ -61,7 +61,12 @@ _DEFAULT_TYPES: Final = {"keystoneidentitybackend": "ldap", "cinderbackend": "nf
 
 
 def starter_file(
-    kind: str, name: str | None, namespace: str | None, folder: Path | None = None, access: PublicAccess = NO_ACCESS
+    kind: str,
+    name: str | None,
+    namespace: str | None,
+    folder: Path | None = None,
+    access: PublicAccess = NO_ACCESS,
+    deployed_by: str = "",
 ) -> tuple[str, str]:
     """Return a file name and the manifests, or raise InputError. A backend attaches to its service in `folder`."""
     destination = destination_of(kind, name, namespace, folder)
@@ -76,9 +81,13 @@ def starter_file(
         prefix=destination.name,
         namespace=scalar(destination.namespace),
         raw_namespace=destination.namespace,
+        deployed_by=f"deployedBy: {deployed_by}" if deployed_by else "# deployedBy: kolla-ansible",
+        optional="# " if destination.parent.deployed_by else "",
         federation=access.settings(),
         password=json.dumps(secrets.token_hex(16)),
     )
+    if deployed_by:  # the commands log in with clouds.yaml, and a placeholder would stop the export
+        text = "---\n".join(part for part in text.split("---\n") if "\nkind: Secret\n" not in part)
     return destination.file_name, text
 
 

@@ -33,6 +33,10 @@ class Parent(NamedTuple):
         return self.kind == "ExternalKeystone"
 
     @property
+    def deployed_by(self) -> str:
+        return text_at(self.manifest, "spec", "deployedBy")
+
+    @property
     def accepts_nesting(self) -> bool:
         """Keystone's domain configuration API refuses `group_ad_nesting`."""
         return self.domain_config != "API"

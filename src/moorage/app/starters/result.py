@@ -13,10 +13,11 @@ from moorage.runtime.manifests.files import parsed
 
 
 class Inspected(NamedTuple):
-    """The lines of `report` are safe to print."""
+    """The lines of `report` are safe to print. `discovery` is the URL and content of a discovery document."""
 
     manifests: str
     report: list[str]
+    discovery: tuple[str, bytes] | None = None
 
 
 def lint_warnings(text: str) -> Iterator[str]:

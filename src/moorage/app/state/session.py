@@ -11,11 +11,12 @@ from typing import Final
 
 from moorage.app.plan.changes import Change
 from moorage.app.plan.report import Obstacle, Report
-from moorage.app.plan.resources import Resources
+from moorage.app.plan.resources import Resources, usable_manifests
 from moorage.app.plan.runner import CONTROLLERS
 from moorage.app.plan.simulation import ROLE_RETAINED, simulate
 from moorage.app.plan.store import Store
-from moorage.app.status import explanation, state_of
+from moorage.app.saved_documents import save_document
+from moorage.app.status import explanation, state_of, unmet_probes
 from moorage.core.addresses import Network
 from moorage.core.edits import held_change_of
 from moorage.core.errors import InputError, RefusedError
@@ -23,6 +24,10 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.keystone.backend.adoption.policy import on_delete
 from moorage.keystone.backend.causes import SUSPECTED_TYPO
 from moorage.keystone.backend.directory.config.state import IGNORED
+from moorage.keystone.backend.federation.deployed import WAITING_FOR_DEPLOYMENT
+from moorage.keystone.backend.holds.identity_gate import accepted_backend
+from moorage.keystone.backend.oidc.variant import metadata_url
+from moorage.keystone.backend.provider.served import published_files
 from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.types.backend import CONFIG_PROJECTED
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -55,12 +60,13 @@ _UNDECLARED: Final = "only the state has it, so it stays as it is. Add its manif
 
 @dataclass
 class Result:
-    """`files` are those in `--out` that changed. Any problem means that the request is not fully in effect."""
+    """`files` are those in `--out` that changed. With a problem or next step, the request is not fully in effect."""
 
     outcomes: list[str] = field(default_factory=list)
     files: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
+    next_steps: list[str] = field(default_factory=list)
 
 
 class Session:
@@ -87,30 +93,30 @@ class Session:
         self._state = followed.state
 
         self._declaration = declare(request, self._state, cloud.api.url, self._record.key)
-        self._resources = self._declaration.resources
-        self._resources.warnings += followed.notes
+        self.resources = self._declaration.resources
+        self.resources.warnings += followed.notes
 
-        url = EXTERNAL.parse(self._resources.keystone).api_url
+        url = EXTERNAL.parse(self.resources.keystone).api_url
         if url != cloud.api.url and not cloud.lists(url):
             why = f"{url} is neither {cloud.api.url} nor in that cloud's catalog"
             fix = "Name the cloud of these manifests with --os-cloud. If Keystone has moved, declare its new address"
             raise InputError("spec.authURL", why, fix)
         if url != cloud.api.url and not cloud.lists(cloud.api.url):
-            self._resources.warnings.append(f"{cloud.api.url} is not in its own catalog, so it may be a clone of {url}")
+            self.resources.warnings.append(f"{cloud.api.url} is not in its own catalog, so it may be a clone of {url}")
 
-        reclaimed_records(path, self._state, self._resources.backends, records)
+        reclaimed_records(path, self._state, self.resources.backends, records)
         self._published = followed.renamed_in(read_published(out, self._stored))
 
     async def plan(self, complete: Callable[[Resources], Resources] = lambda resources: resources) -> Report:
         """`complete` may add stand-ins for missing Secrets. Such a plan must not be applied."""
-        declared = self._resources.secrets
+        declared = self.resources.secrets
         published = self._published.secrets
-        if not self._published.is_latest and any(map(self._resources.has_files, self._state.backends)):
+        if not self._published.is_latest and any(map(self.resources.has_files, self._state.backends)):
             published = await rebuild(self._state, _joined(published, declared), self._cloud, self._allowed)
-        self._resources = replace(self._resources, secrets=_joined(published, declared))
+        self.resources = replace(self.resources, secrets=_joined(published, declared))
 
-        self._resources = complete(self._resources)
-        report = await self._simulate(self._resources)
+        self.resources = complete(self.resources)
+        report = await self._simulate(self.resources)
 
         others = undeclared_roles(self._cloud, self._new_backends())
         return replace(report, warnings=[*report.warnings, *self._earlier_failures(report), *others])
@@ -128,7 +134,7 @@ class Session:
             confirm()
             self._cloud.forget_reads()  # the answer may have taken long
 
-        resources = self._resources
+        resources = self.resources
         store = Store(CONTROLLERS, (resources.keystone, *resources.backends, *resources.secrets))
         out = self._out if self._published.is_latest else None
         journal = Journal(self._path, out, self._cloud.api, self._stored, self._record, self._declaration, store)
@@ -157,6 +163,8 @@ class Session:
         self._judge(backends, events, result)
         result.warnings = [warning for warning in result.warnings if warning not in plan.warnings]
         self._finish(journal, backends, result)
+        if self.resources.deployed_by:
+            result.warnings += filter(None, self._save_documents(journal, backends))
         return result
 
     async def _simulate(self, resources: Resources) -> Report:
@@ -178,8 +186,8 @@ class Session:
         if "admin" not in map(str.lower, self._cloud.api.access.role_names or ()):
             raise InputError("credentials", "lack the role admin", "Use an administrator's entry of clouds.yaml")
 
-        has_files = any(self._resources.has_files(obj) and not is_terminating(obj) for obj in self._resources.backends)
-        if has_files and self._out is None and not self._request.delete:
+        has_files = any(self.resources.has_files(obj) and not is_terminating(obj) for obj in self.resources.backends)
+        if has_files and self._out is None and not self._request.delete and not self.resources.deployed_by:
             raise InputError("--out", "is required, because these backends have files to install", "Name a new folder")
 
     def _earlier_failures(self, plan: Report) -> Iterator[str]:
@@ -187,22 +195,24 @@ class Session:
         blocked = {(item.backend, item.reason) for item in plan.obstacles}
         for backend in self._state.backends:
             state = state_of(backend)
-            if not state.succeeds and (key_of(backend), state.reason) not in blocked:
+            if self.resources.deployed_by and _awaits_deployment(backend):
+                yield f"{key_of(backend)}: the last apply waited for the reconfigure. Only an apply checks it again"
+            elif not state.succeeds and (key_of(backend), state.reason) not in blocked:
                 reason, _ = explanation(state)
                 yield f"{key_of(backend)}: the last apply ended with {reason}. Only an apply checks all of it again"
 
     def _new_backends(self) -> list[JsonObject]:
         known = set(map(key_of, self._state.backends))
-        return [obj for obj in self._resources.backends if key_of(obj) not in known]
+        return [obj for obj in self.resources.backends if key_of(obj) not in known]
 
     def _changes_declaration(self) -> bool:
         before = {key_of(obj): obj["metadata"]["generation"] for obj in self._stored.backends}
-        return before != {key_of(obj): obj["metadata"]["generation"] for obj in self._resources.backends}
+        return before != {key_of(obj): obj["metadata"]["generation"] for obj in self.resources.backends}
 
     def _judge(self, backends: dict[Key, JsonObject], events: Sequence[tuple[Key, Event]], result: Result) -> None:
-        policies = {key_of(obj): on_delete(BACKEND.parse(obj)) for obj in self._resources.backends}
+        policies = {key_of(obj): on_delete(BACKEND.parse(obj)) for obj in self.resources.backends}
 
-        for key in sorted(self._resources.declared):
+        for key in sorted(self.resources.declared):
             if key not in backends and key in self._declaration.kept:
                 result.problems.append(f"{key}: an earlier deletion has now finished. Apply again to create it")
             elif key not in backends:
@@ -210,6 +220,8 @@ class Session:
             elif (state := state_of(backends[key])).succeeds and not is_terminating(backends[key]):
                 cause = f" ({state.health.reason})" if state.health.has_cause else ""
                 result.outcomes.append(f"{key}: Ready, health {state.health.verdict}{cause}")
+            elif self.resources.deployed_by and _awaits_deployment(backends[key]):
+                result.next_steps.append(f"{key}: {state.reason}: {explanation(state)[1]}")
             else:
                 reason, message = explanation(state)
                 result.problems.append(f"{key}: {reason}: {message}")
@@ -219,7 +231,7 @@ class Session:
                 result.problems += [f"{key}: {item.cause}: {item.message}" for item in typos]
 
         result.problems += [f"{key}: NotDeclared: {_UNDECLARED}" for key in self._declaration.undeclared]
-        result.problems += [f"{key}: belongs to another Keystone" for key in self._resources.elsewhere]
+        result.problems += [f"{key}: belongs to another Keystone" for key in self.resources.elsewhere]
 
         reported = {(key, state_of(obj).reason) for key, obj in backends.items()}
         for key, event in dict.fromkeys(events):
@@ -231,12 +243,12 @@ class Session:
         """Rebuilt files have no working predecessor to fall back on, so they are written only if all are sound."""
         if self._out is not None and not self._published.is_latest:
             with_files = {
-                key: obj for key, obj in backends.items() if self._resources.has_files(obj) and not is_terminating(obj)
+                key: obj for key, obj in backends.items() if self.resources.has_files(obj) and not is_terminating(obj)
             }
             unsound = [
                 key.name
                 for key, obj in with_files.items()
-                if key not in self._resources.declared or not _has_sound_files(obj)
+                if key not in self.resources.declared or not _has_sound_files(obj)
             ]
             if unsound:
                 why = f"it lacks the previous files, and those of {', '.join(unsound)} are not known to work"
@@ -255,10 +267,25 @@ class Session:
             )
         result.warnings += self._replaced_passphrase(backends)
 
+    def _save_documents(self, journal: Journal, backends: dict[Key, JsonObject]) -> Iterator[str]:
+        """Give the export the discovery documents that this run has tested. Yield the warnings."""
+        for item in usable_manifests(self._request.manifests, self._request.namespace):
+            if item.kind != BACKEND.kind or item.key not in backends or not Path(item.file).is_file():
+                continue
+
+            backend = BACKEND.parse(backends[item.key])
+            oidc = (accepted_backend(backend) or backend).spec.oidc
+            if oidc is None or oidc.endpoints:
+                continue
+
+            url = oidc.provider_metadata_url or metadata_url(oidc.issuer)
+            for files in filter(None, (published_files(backend, secret) for secret in journal.published())):
+                yield save_document(Path(item.file).parent, url, files.document)
+
     def _replaced_passphrase(self, backends: dict[Key, JsonObject]) -> Iterator[str]:
         keeps_oidc = any(obj["spec"]["type"] == "OIDC" and key_of(obj) in backends for obj in self._state.backends)
         known = _joined(self._published.secrets, self._declaration.resources.secrets)
-        name = key_of(self._resources.keystone).name + PASSPHRASE_SUFFIX
+        name = key_of(self.resources.keystone).name + PASSPHRASE_SUFFIX
 
         if keeps_oidc and name not in {key_of(secret).name for secret in known}:
             yield (
@@ -288,6 +315,14 @@ def _confirm_again(confirm: Callable[[], None]) -> None:
         confirm()
     except RefusedError as error:
         raise RefusedError(error.what, "only changes of the earlier plans were made", "Apply again to finish") from None
+
+
+def _awaits_deployment(backend: JsonObject) -> bool:
+    """Whether nothing is wrong, except that the deployment tool has yet to install the backend."""
+    state = state_of(backend)
+    has_failed_probe = any(probe.status == "False" for probe in unmet_probes(state))
+    is_failing = state.health.is_failing and state.health.reason != state.reason
+    return state.reason in (IGNORED, WAITING_FOR_DEPLOYMENT) and not (state.held or has_failed_probe or is_failing)
 
 
 def _has_sound_files(backend: JsonObject) -> bool:

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import json
-from functools import partial
+import os
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.cluster import Target
 from moorage.cli import completers
+from moorage.cli.manifest_input import filename_option, read_manifests
 from moorage.cli.options import Output, context_option, kubeconfig_option, namespace_option, output_option
+from moorage.cli.state import state_option
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 
 if TYPE_CHECKING:
+    from moorage.app.keystone.explain_login import Source
     from moorage.keystone.types.backend import KeystoneIdentityBackend
 
 _EXIT_CODES: Final = {"passed": 0, "failed": 1, "unknown": 3}
@@ -30,9 +34,17 @@ _EXIT_CODES: Final = {"passed": 0, "failed": 1, "unknown": 3}
 @click.option(
     "--os-cloud",
     metavar="NAME",
+    help="With -f: entry of clouds.yaml that reads Keystone, by default OS_CLOUD. Without -f: same as --user-cloud.",
+    shell_complete=completers.clouds,
+)
+@click.option(
+    "--user-cloud",
+    metavar="NAME",
     help="Test the user's command-line login, with this entry of clouds.yaml.",
     shell_complete=completers.clouds,
 )
+@filename_option
+@state_option
 @namespace_option
 @output_option
 @kubeconfig_option
@@ -43,6 +55,9 @@ def command(
     project: str | None,
     claims: str | None,
     os_cloud: str | None,
+    user_cloud: str | None,
+    filenames: tuple[str, ...],
+    state: Path | None,
     namespace: str | None,
     output: Output,
     kubeconfig: str | None,
@@ -53,54 +68,77 @@ def command(
     For a directory, reads the user's entry with the backend's bind account. For OIDC and SAML, prints a link to a test
     login, and shows the claims that arrive and the rules that match. It then asks Keystone for the groups and roles.
 
+    With -f, it needs no cluster. It takes the manifests, --os-cloud and --state of `moorage plan`.
+
     It needs no password of the user, and changes nothing. The exit status is 1 if a step fails, and 3 if none fails but
     one could not be checked.
 
     Example:  moorage keystone explain-login alice -n openstack --project demo
     """
-    from moorage.app.keystone.explain_login import check_name, find_backend
+    from moorage.app.keystone.explain_login import ClusterSource, check_name
 
     for argument, value in (("USER", user), ("--project", project)):
         if value is not None:
             check_name(argument, value)
-    if claims and os_cloud:
-        raise InputError("--claims", "cannot be combined with --os-cloud", "Give one of them")
+    if state and not filenames:
+        raise click.UsageError("--state needs the manifests; add -f PATH")
+    if filenames and (kubeconfig or context):
+        raise click.UsageError("-f cannot be combined with --kubeconfig or --context")
+    if os_cloud and user_cloud and not filenames:
+        raise click.UsageError("--os-cloud with --user-cloud needs the manifests; add -f PATH")
 
-    target = Target(kubeconfig, context, namespace)
-    is_sign_on = user is None or bool(claims or os_cloud)
-    found = with_client(
-        target, partial(find_backend, name=backend, search=namespace is None, prefer_ldap=not is_sign_on)
-    )
+    cloud_option, cloud = ("--user-cloud", user_cloud) if filenames or user_cloud else ("--os-cloud", os_cloud)
+    if claims and cloud:
+        raise InputError("--claims", f"cannot be combined with {cloud_option}", "Give one of them")
+
+    source: Source = ClusterSource(Target(kubeconfig, context, namespace))
+    if filenames:
+        source = _manifest_source(filenames, state, os_cloud, namespace or "default")
+
+    is_sign_on = user is None or bool(claims or cloud)
+    found = source.backend(backend, prefer_ldap=not is_sign_on)
 
     if found.spec.ldap is None:
-        result, text = _sign_on(target, found, user or "", project or "", claims, os_cloud)
+        result, text = _sign_on(source, found, user or "", project or "", claims, cloud)
     elif user is None or is_sign_on:
-        raise InputError(f"backend {found.metadata.name}", "is a directory", "Give USER, and no --claims or --os-cloud")
+        fix = f"Give USER, and no --claims or {cloud_option}"
+        raise InputError(f"backend {found.metadata.name}", "is a directory", fix)
     else:
-        result, text = _directory(target, found, user, project or "")
+        result, text = _directory(source, found, user, project or "")
 
     # JSON is ASCII, so that a value from the directory or provider cannot control the terminal.
     click.echo(json.dumps(result, indent=2) if output is Output.json else text)
     raise click.exceptions.Exit(_EXIT_CODES[result["status"]])
 
 
-def _directory(target: Target, backend: KeystoneIdentityBackend, user: str, project: str) -> tuple[JsonObject, str]:
+def _manifest_source(paths: tuple[str, ...], state: Path | None, os_cloud: str | None, namespace: str) -> Source:
+    from moorage.app.keystone.explain_manifests import ManifestSource
+    from moorage.app.state.cloud import Cloud
+    from moorage.app.state.declare import Request
+    from moorage.openstack.clouds import open_cloud
+
+    manifests = read_manifests(paths, Target(None, None, namespace)).manifests
+    region = click.get_current_context().with_resource(open_cloud(os_cloud or os.environ.get("OS_CLOUD")))
+    return ManifestSource(Request(manifests, namespace), state, Cloud(region))
+
+
+def _directory(source: Source, backend: KeystoneIdentityBackend, user: str, project: str) -> tuple[JsonObject, str]:
     from moorage.app.keystone.explain_login import gather_facts
     from moorage.keystone.login.decide import explain
     from moorage.keystone.login.report import to_json, to_text
 
-    facts = with_client(target, lambda client, _: gather_facts(client, backend, user, project))
+    facts = gather_facts(source, backend, user, project)
     explanation = explain(facts)
     return to_json(facts, explanation), to_text(facts, explanation)
 
 
 def _sign_on(
-    target: Target, backend: KeystoneIdentityBackend, user: str, project: str, claims: str | None, cloud: str | None
+    source: Source, backend: KeystoneIdentityBackend, user: str, project: str, claims: str | None, cloud: str | None
 ) -> tuple[JsonObject, str]:
     from moorage.app.keystone.explain_sign_on import Request, gather_facts
     from moorage.keystone.login.sign_on.decide import explain
     from moorage.keystone.login.sign_on.report import to_json, to_text
 
-    facts = gather_facts(target, backend, Request(user, project, claims, cloud))
+    facts = gather_facts(source, backend, Request(user, project, claims, cloud))
     explanation = explain(facts)
     return to_json(facts, explanation), to_text(facts, explanation)

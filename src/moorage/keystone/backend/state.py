@@ -13,6 +13,7 @@ from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.health import Health
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
+from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.keystone.types.service import AdminLogin
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
@@ -56,6 +57,8 @@ class KeystoneFacts:
     skip_message: str = ""
     image_tag: str = ""
     admin_login: AdminLogin | None = None
+    is_command: bool = False
+    deployed_by: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,6 +147,21 @@ class BackendState(ABC):
         writes_to_domain = self.stores_config or not self.adopts
         if writes_to_domain and isinstance(self.lookup, Lookup):
             yield f"domain {self.domain_name!r}", self.found or self.lookup.named
+
+    @property
+    def is_command(self) -> bool:
+        return self.keystone is not None and self.keystone.is_command
+
+    @property
+    def files_source(self) -> str:
+        """Where the owner of an ExternalKeystone finds the files to install."""
+        suffix = DOMAINS_SUFFIX if self.served.spec.ldap else FEDERATION_SUFFIX
+        return "the folder of --out" if self.is_command else f"Secret {self.served.spec.keystone_ref.name}{suffix}"
+
+    def finalizer_hint(self, left: str = "everything as it is in Keystone") -> str:
+        if self.is_command:  # a state file cannot be edited
+            return "Once that is fixed, run the command again"
+        return f"Remove finalizer {FINALIZER} by hand to leave {left}"
 
     @property
     def stores_config(self) -> bool:

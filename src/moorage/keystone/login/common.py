@@ -8,10 +8,12 @@ from typing import Final
 from moorage.core.health import Verdict
 from moorage.keystone.types.backend import READY, KeystoneIdentityBackend
 
-from .facts import Access, Assignment
+from .facts import Access, Assignment, Facts
+from .sign_on.facts import SignOnFacts
 from .steps import Reason, Step, failed, passed, warning
 
 _SHOWN: Final = 5
+SEE_PLAN: Final = "See `moorage plan` with these manifests and their --state"
 
 
 def is_failing(backend: KeystoneIdentityBackend) -> bool:
@@ -19,8 +21,14 @@ def is_failing(backend: KeystoneIdentityBackend) -> bool:
     return health is not None and Verdict(health.verdict) is Verdict.FAILING
 
 
-def backend_steps(backend: KeystoneIdentityBackend, *, has_newer_facts: bool = False) -> Iterator[Step]:
+def backend_steps(
+    backend: KeystoneIdentityBackend, *, has_newer_facts: bool = False, has_daemon: bool = True
+) -> Iterator[Step]:
     """With `has_newer_facts`, the later steps are more precise than a failing verdict, which is then only a warning."""
+    if not has_daemon:
+        yield from _last_apply(backend)
+        return
+
     health = backend.status.health
     if health and is_failing(backend):
         message = f"the backend's health is Failing: {health.reason}: {health.message}"
@@ -33,10 +41,29 @@ def backend_steps(backend: KeystoneIdentityBackend, *, has_newer_facts: bool = F
         message = "the backend is not Ready, so Keystone may have other settings than those checked here"
         if held := backend.status.held_change:
             message += f". A change is held back: {held.message}"
-        yield warning("backend", Reason.BACKEND_NOT_READY, message, see_status(backend))
+        yield warning("backend", Reason.BACKEND_NOT_READY, message, _see_tree(backend))
 
 
-def see_status(backend: KeystoneIdentityBackend) -> str:
+def _last_apply(backend: KeystoneIdentityBackend) -> Iterator[Step]:
+    """A state may be weeks old, so it only causes warnings. Without one, there is no status."""
+    status = backend.status
+    ready = next((item for item in status.conditions if item.type == READY), None)
+    if ready is None:
+        return
+
+    if status.observed_generation != backend.metadata.generation:
+        yield warning("backend", Reason.MANIFEST_DIFFERS, "the manifest has changed since the last apply", SEE_PLAN)
+    elif ready.status != "True":
+        yield warning("backend", Reason.BACKEND_NOT_READY, f"the last apply did not finish: {ready.message}", SEE_PLAN)
+    elif status.health and is_failing(backend):
+        yield warning("backend", Reason.BACKEND_FAILING, f"the last apply found: {status.health.message}", SEE_PLAN)
+
+
+def see_status(facts: Facts | SignOnFacts) -> str:
+    return _see_tree(facts.backend) if facts.has_daemon else SEE_PLAN
+
+
+def _see_tree(backend: KeystoneIdentityBackend) -> str:
     meta = backend.metadata
     return f"See `moorage tree KeystoneIdentityBackend {meta.name} -n {meta.namespace}`"
 

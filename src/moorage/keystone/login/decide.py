@@ -11,7 +11,7 @@ from moorage.keystone.backend.ldap.result import ProbeResult
 
 from .account import Account, account_steps
 from .common import backend_steps, counts, on_project, project_problem, roles_step, see_status, some
-from .facts import Access, DirectoryUser, Facts, KeystoneUser, Match, NoAnswer
+from .facts import NO_BIND_ACCOUNT, Access, DirectoryUser, Facts, KeystoneUser, Match, NoAnswer
 from .steps import Explanation, Reason, Status, Step, failed, passed, unknown, warning
 
 _ENDED: Final = (Reason.ACCOUNT_DISABLED, Reason.ACCOUNT_EXPIRED, Reason.PASSWORD_EXPIRED)
@@ -19,7 +19,7 @@ _ENDED: Final = (Reason.ACCOUNT_DISABLED, Reason.ACCOUNT_EXPIRED, Reason.PASSWOR
 
 def explain(facts: Facts) -> Explanation:
     both_respond = isinstance(facts.directory, DirectoryUser) and isinstance(facts.keystone, KeystoneUser)
-    backend = backend_steps(facts.backend, has_newer_facts=both_respond)
+    backend = backend_steps(facts.backend, has_newer_facts=both_respond, has_daemon=facts.has_daemon)
 
     steps = []
     for step in (*backend, *_directory_steps(facts), *_keystone_steps(facts)):
@@ -39,7 +39,7 @@ def _directory_steps(facts: Facts) -> Iterator[Step]:
         return
 
     entry = _entry_step(facts, found)
-    yield entry
+    yield _unless_keystone_disagrees(facts, entry)
     if entry.status is Status.FAILED:
         return
 
@@ -47,21 +47,33 @@ def _directory_steps(facts: Facts) -> Iterator[Step]:
     is_disabled = any(step.reason is Reason.ACCOUNT_DISABLED for step in account)
     # A filter that tests the disabled flag is right to exclude such an account, so the account is the cause.
     if not (found.unmet == "filter" and is_disabled and _respects_flag(facts, found.product)):
-        yield _filter_step(facts, found)
+        yield _unless_keystone_disagrees(facts, _filter_step(facts, found))
     yield from account
 
 
+def _unless_keystone_disagrees(facts: Facts, step: Step) -> Step:
+    """The search uses the manifest's settings, which Keystone may not have."""
+    is_found = isinstance(facts.keystone, KeystoneUser) and facts.keystone.enabled is not None
+    if facts.has_daemon or step.status is not Status.FAILED or not is_found:
+        return step
+
+    message = f"Keystone finds the user, so it has other settings or a cached entry. With the manifest, {step.message}"
+    return unknown(step.name, Reason.MANIFEST_DIFFERS, message, "Compare them with `moorage plan --current`")
+
+
 def _unread(facts: Facts, result: ProbeResult) -> Step:
+    if result.reason == NO_BIND_ACCOUNT:
+        return unknown("entry", Reason.DIRECTORY_NOT_READ, result.message, "Add its file with -f")
     if result.reason == CHANGE_HELD_BACK:
         return unknown("entry", Reason.DIRECTORY_NOT_READ, result.message, "Correct or revert the held change")
     if result.bind_refused:
-        fix = f"If Keystone has the same credentials, nobody can log in. {see_status(facts.backend)}"
+        fix = f"If Keystone has the same credentials, nobody can log in. {see_status(facts)}"
         return unknown("entry", Reason.BIND_REFUSED, result.message, fix)
 
     message = f"this machine cannot read the directory, so the account is not checked: {result.message}"
-    fix = f"Run this command on a machine that reaches the directory. {see_status(facts.backend)}"
+    fix = f"Run this command on a machine that reaches the directory. {see_status(facts)}"
     if result.reason == "TLSFailed":
-        fix = f"Check spec.ldap.tls and the server's certificate. {see_status(facts.backend)}"
+        fix = f"Check spec.ldap.tls and the server's certificate. {see_status(facts)}"
     return unknown("entry", Reason.DIRECTORY_NOT_READ, message, fix)
 
 
@@ -134,24 +146,22 @@ def _keystone_steps(facts: Facts) -> Iterator[Step]:
 
 def _unanswered(facts: Facts, step: str, answer: NoAnswer) -> Step:
     if answer.breaks_logins:
-        fix = f"Read the error in Keystone's log. {see_status(facts.backend)}"
+        fix = f"Read the error in Keystone's log. {see_status(facts)}"
         return failed(step, Reason.KEYSTONE_LOOKUP_FAILED, f"Keystone cannot search the directory: {answer.why}", fix)
-    return unknown(step, Reason.KEYSTONE_NOT_ASKED, f"not checked: {answer.why}", see_status(facts.backend))
+    return unknown(step, Reason.KEYSTONE_NOT_ASKED, f"not checked: {answer.why}", see_status(facts))
 
 
 def _user_step(facts: Facts, user: KeystoneUser) -> Step:
     domain = facts.backend.spec.domain.name
     if user.domain_enabled is None:
-        return failed(
-            "keystone", Reason.DOMAIN_NOT_FOUND, f"Keystone has no domain {domain}", see_status(facts.backend)
-        )
+        return failed("keystone", Reason.DOMAIN_NOT_FOUND, f"Keystone has no domain {domain}", see_status(facts))
     if not user.domain_enabled:
         fix = f"Run `openstack domain set --enable {domain}`"
         return failed("keystone", Reason.DOMAIN_DISABLED, f"the domain {domain} is disabled", fix)
 
     if user.enabled is None:
         message = f'Keystone finds no directory user "{facts.user}" in the domain {domain}'
-        fix = f"Check that Keystone has loaded the backend's current settings. {see_status(facts.backend)}"
+        fix = f"Check that Keystone has loaded the backend's current settings. {see_status(facts)}"
         if isinstance(facts.directory, ProbeResult):
             fix = "Check the spelling, and treeDN, filter and nameAttribute in spec.ldap.users"
         return failed("keystone", Reason.UNKNOWN_TO_KEYSTONE, message, fix)

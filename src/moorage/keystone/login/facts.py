@@ -5,12 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum, auto
+from typing import Final
 
 from moorage.keystone.backend.ldap.products import Product
 from moorage.keystone.backend.ldap.result import ProbeResult
 from moorage.keystone.backend.ldap.target import Target
 from moorage.keystone.inspection.reader import Entry
 from moorage.keystone.types.backend import KeystoneIdentityBackend
+
+NO_BIND_ACCOUNT: Final = "NoBindAccount"
 
 
 class Match(Enum):
@@ -107,3 +110,4 @@ class Facts:
     keystone: KeystoneUser | NoAnswer
     now: datetime
     may_cache: bool = True
+    has_daemon: bool = True

@@ -51,7 +51,7 @@ def keystone_risk(backend: KeystoneIdentityBackend, directory: DirectoryUser | P
         return f"Keystone's last lookup failed, and a repeat before {failure.retry_at} could lock the bind account"
 
     if isinstance(directory, ProbeResult) and not _works_for_operator(backend):
-        return "the operator cannot use the directory either, so a lookup could block Keystone or lock the bind account"
+        return "the directory is not known to work, so a lookup could block Keystone or lock the bind account"
     return ""
 
 

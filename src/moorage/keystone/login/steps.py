@@ -20,6 +20,7 @@ class Status(StrEnum):
 class Reason(StrEnum):
     BACKEND_NOT_READY = "BackendNotReady"
     BACKEND_FAILING = "BackendFailing"
+    MANIFEST_DIFFERS = "ManifestDiffers"
     DIRECTORY_NOT_READ = "DirectoryNotRead"
     BIND_REFUSED = "BindRefused"
     USER_NOT_FOUND = "UserNotFound"

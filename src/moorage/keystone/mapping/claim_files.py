@@ -66,6 +66,9 @@ def _payload(found: dict[str, Any]) -> dict[str, Any]:
     """Unwrap a decoded token, or the page of a test login."""
     if isinstance(found.get("claims"), dict) and "help" in found:
         return dict(found["claims"])
+    if isinstance(found.get("id_token"), dict) and isinstance(userinfo := found.get("userinfo", {}), dict):
+        user = {"REMOTE_USER": found["remote_user"]} if "remote_user" in found else {}
+        return {**found["id_token"], **userinfo, **user}  # the order in which mod_auth_openidc sets its variables
     return found["payload"] if isinstance(found.get("payload"), dict) and "header" in found else found
 
 

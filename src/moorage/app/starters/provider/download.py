@@ -33,7 +33,7 @@ def download(option: str, url: str, certificates: str) -> bytes:
         raise ExternalError(url, str(error) or "no response in time", fix) from None
 
     if location := response.headers.get("location"):
-        why = f"redirects to {without_user(location)}, and the operator follows no redirect"
+        why = f"redirects to {without_user(location)}, and Moorage follows no redirect"
         raise InputError(url, why, f"Give the final address in {option}")
     if response.status != 200:
         raise ExternalError(url, f"returns HTTP {response.status}", f"Check {option}, including its path")

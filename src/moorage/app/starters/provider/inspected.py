@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Final
@@ -12,6 +13,7 @@ from moorage.app.starters.parents import Destination, Parent
 from moorage.app.starters.result import Inspected, lint_warnings, printable_errors
 from moorage.core.meta import text_at
 from moorage.core.printable import printable
+from moorage.keystone.backend.oidc.variant import metadata_url
 from moorage.keystone.backend.sign_on.sidecar import base_of
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -32,10 +34,12 @@ def inspect_provider(
     flags.check()
     certificates = read_certificates(flags.ca_file)
 
+    discovery = None
     starter: OidcStarter | SamlStarter
     if destination.starter == "oidc":
         starter = OidcStarter(flags, destination, certificates, discover(flags, certificates))
         starter.check_command_line()
+        discovery = flags.discovery_url or metadata_url(starter.issuer), json.dumps(starter.document).encode()
     else:
         starter = SamlStarter(flags, destination, certificates, read_metadata(flags.metadata, certificates))
 
@@ -54,7 +58,7 @@ def inspect_provider(
     notes += _next_steps(flags, destination)
 
     report = (*(f"note: {note}" for note in notes), *lint_warnings(text))
-    return Inspected(text, [printable(line) for line in report])
+    return Inspected(text, [printable(line) for line in report], discovery)
 
 
 def _spec(starter: OidcStarter | SamlStarter) -> Iterator[str]:
@@ -64,8 +68,9 @@ def _spec(starter: OidcStarter | SamlStarter) -> Iterator[str]:
     yield f"type: {destination.starter.upper()}"
     yield f"{destination.starter}:"
     yield from indented(starter.settings())
-    yield "  # After this long, a browser must pass through the provider again to get a token."
-    yield "  sessionSeconds: 300"
+    if not destination.parent.deployed_by:  # there, all providers share this setting
+        yield "  # After this long, a browser must pass through the provider again to get a token."
+        yield "  sessionSeconds: 300"
     yield from rules(destination.name, starter.keys, starter.flags.groups, starter.flags.grant(), browser_key)
 
 
@@ -114,6 +119,11 @@ def _keystone_notes(parent: Parent) -> Iterator[str]:
 
 
 def _next_steps(flags: ProviderFlags, destination: Destination) -> Iterator[str]:
+    if destination.parent.is_external:
+        command = f"moorage keystone explain-login --backend {destination.name} -f FOLDER --os-cloud CLOUD"
+        yield f"Once it is Ready, test a login with `{command}`."
+        return
+
     selection = f"--backend {destination.name} -n {destination.namespace}"
 
     yield f"Once it is Ready, test a login with `moorage keystone explain-login {selection}`."

@@ -22,7 +22,7 @@ from moorage.keystone.backend.oidc.bearer import BROWSER_CLAIM
 from moorage.keystone.backend.oidc.variant import metadata_url
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.backend.sign_on import claim_names, native_claims
-from moorage.keystone.backend.sign_on.sidecar import REDIRECT_PATH
+from moorage.keystone.backend.sign_on.sidecar import redirect_path
 from moorage.keystone.types.federation import DEFAULT_SCOPES
 
 from .download import download, network_notes
@@ -163,7 +163,7 @@ class OidcStarter:
         yield f"Register Keystone at {self.issuer}:"
         yield f"  Client ID     {self.flags.client_id}"
         yield "  Type          confidential, with the authorization code flow"
-        yield f"  Redirect URI  {base}{REDIRECT_PATH}"
+        yield f"  Redirect URI  {base}{redirect_path(self.destination.parent.deployed_by)}"
         yield f"  Scopes        {' '.join(self.scopes)}"
         yield f"  Claims        {claims.id} (permanent ID), {claims.name} (name), {claims.groups} (groups)"
 
@@ -181,7 +181,14 @@ class OidcStarter:
                 yield f"  Audience      {self.flags.client_id}, if its tokens have any"
 
     def notes(self) -> Iterator[str]:
-        yield from network_notes(self.issuer, self.certificates)
+        parent = self.destination.parent
+        if parent.deployed_by:
+            yield (
+                "Apache trusts the CAs of its container. Put a private one in /etc/kolla/certificates/ca,"
+                " and set kolla_copy_ca_into_containers."
+            )
+        else:
+            yield from network_notes(self.issuer, self.certificates)
 
         is_listed = self.claims.groups in (*self._offered("claims_supported"), *self.scopes)
         if self.issuer == GOOGLE:
@@ -193,7 +200,7 @@ class OidcStarter:
             )
 
         has_device_flow = "device_authorization_endpoint" in self.document
-        if has_device_flow and not self.flags.cli_client_id:
+        if has_device_flow and not self.flags.cli_client_id and not parent.deployed_by:
             yield "To let the openstack command log in through the provider, use --cli-client-id."
         if self.flags.cli_client_id and not has_device_flow:
             yield "The provider offers no device flow. Enable it, or have users create application credentials."

@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from moorage.core.outcome import Failed, Waiting
 from moorage.keystone.backend import markers
 from moorage.keystone.backend.plan import TagDomain
 from moorage.keystone.backend.rule import POLL, RuleResult
 from moorage.keystone.backend.state import BackendState, Lookup
-from moorage.keystone.types.backend import FINALIZER
 from moorage.runtime.spec import Event, Finalized
 
 from .owners import owner_conflict
 from .policy import is_released
-
-_FORCE: Final = f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
 
 
 def other_owner_keeps_everything(state: BackendState) -> RuleResult:
@@ -45,14 +40,16 @@ def domain_is_unmarked(state: BackendState) -> RuleResult:
 
 
 def release_step_worked(state: BackendState) -> RuleResult:
-    return Failed("ReleaseFailed", f"{state.failure.message}. {_FORCE}") if state.failure else None
+    return Failed("ReleaseFailed", f"{state.failure.message}. {state.finalizer_hint()}") if state.failure else None
 
 
 def release_lookup_worked(state: BackendState) -> RuleResult:
     if isinstance(state.lookup, Lookup) or not state.served.status.domain_id or state.keystone is None:
         return None
     why = state.lookup.message if state.lookup else state.keystone.api_message
-    return Waiting("Deleting", f"waiting to release the objects in Keystone: {why}. {_FORCE}", after=POLL)
+    return Waiting(
+        "Deleting", f"waiting to release the objects in Keystone: {why}. {state.finalizer_hint()}", after=POLL
+    )
 
 
 def refuse_restore(why: str) -> Waiting:

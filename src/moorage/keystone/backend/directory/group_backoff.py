@@ -35,9 +35,9 @@ def backoff_reason(ctx: ReconcileContext, state: DirectoryState) -> str:
         return ""
 
     when = format_timestamp(refusal.retry_at)
+    command = "" if ctx.is_command else ", as `moorage reconcile` does"
     return (
-        f"{refusal.cause.message}. The next attempt is at {when}, or when you change the annotation {PROBE_AT},"
-        " as `moorage reconcile` does"
+        f"{refusal.cause.message}. The next attempt is at {when}, or when you change the annotation {PROBE_AT}{command}"
     )
 
 

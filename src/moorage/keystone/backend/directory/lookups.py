@@ -81,7 +81,7 @@ async def _look_up(ctx: ReconcileContext, state: DirectoryState, probed: ProbeRe
     if not is_risky:
         return check if probed.responds or check.passed else CONNECTED
     if not probed.responds:
-        return replace(check, message=f"{check.message}. Neither can the operator: {probed.message}", may_lock=True)
+        return replace(check, message=f"{check.message}. Neither can Moorage: {probed.message}", may_lock=True)
     return replace(check, may_lock=True) if is_repeat else pending(LOOKUP_CHECK)  # Keystone may only be busy
 
 

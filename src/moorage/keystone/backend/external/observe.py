@@ -26,6 +26,8 @@ def with_keystone(ctx: ReconcileContext, state: State, keystone: ExternalKeyston
     facts = KeystoneFacts(
         name=keystone.metadata.name,
         terminating=False,
+        is_command=ctx.is_command,
+        deployed_by=keystone.spec.deployed_by,
         api_ready=not why,
         api_message=why,
         admin_user="",

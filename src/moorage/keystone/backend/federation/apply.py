@@ -41,9 +41,7 @@ from moorage.runtime.spec import Event
 from .observe_objects import remote_id_owner
 from .state import FederationState
 
-PAUSE_HINT: Final = (
-    f"to keep it disabled, first annotate this backend with {PAUSE}=true (on a cluster: `moorage pause`)"
-)
+PAUSE_HINT: Final = f"to keep it disabled, first annotate this backend with {PAUSE}=true"
 
 
 async def perform(state: FederationState, identity: Identity, plan: ObjectPlan) -> FederationState:

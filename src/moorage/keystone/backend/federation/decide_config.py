@@ -16,7 +16,6 @@ from moorage.keystone.backend.decide_config import (
 )
 from moorage.keystone.backend.delivery import Delivery
 from moorage.keystone.backend.rule import POLL, RuleResult, Rules, evaluate
-from moorage.keystone.types.external import FEDERATION_SUFFIX
 
 from .deployed import objects_are_deployed
 from .state import FederationState
@@ -36,8 +35,7 @@ def sidecar_is_declared(state: FederationState) -> RuleResult:
 def web_files_are_published(state: FederationState) -> RuleResult:
     if state.mount.current:
         return None
-    secret = state.served.spec.keystone_ref.name + FEDERATION_SUFFIX
-    return Waiting("WaitingForProjection", f"Secret {secret} lacks this backend's current files", after=POLL)
+    return Waiting("WaitingForProjection", f"{state.files_source} lacks this backend's current files", after=POLL)
 
 
 def web_server_is_configured(state: FederationState) -> RuleResult:

@@ -15,6 +15,7 @@ from moorage.keystone.backend.effects import are_equivalent
 from moorage.keystone.backend.roles.decide import names_are_resolved, roles_are_granted, undeclared_roles_are_revoked
 from moorage.keystone.backend.roles.ownership import no_undeclared_role_remains
 from moorage.keystone.backend.rule import OBJECT_POLL, RuleResult, Rules
+from moorage.keystone.types.external import KOLLA_STEPS
 
 from . import decide_mappings as mappings
 from .exported import NOBODY, has_declared_effect, required_version
@@ -74,7 +75,7 @@ def objects_are_deployed(state: FederationState) -> RuleResult:
     if not state.deployment_fault:
         return None
 
-    return Waiting(WAITING_FOR_DEPLOYMENT, f"{state.deployment_fault}. {DEPLOY}", after=OBJECT_POLL)
+    return Waiting(WAITING_FOR_DEPLOYMENT, f"{state.deployment_fault}; {KOLLA_STEPS}", after=OBJECT_POLL)
 
 
 def provider_is_enabled(state: FederationState) -> RuleResult:
@@ -94,7 +95,7 @@ def logins_have_stopped(state: FederationState) -> RuleResult:
         return None
 
     message = (
-        f"{state.deployment_fault}. Remove the backend's manifest. {DEPLOY}."
+        f"{state.deployment_fault}. Remove the backend's manifest, then {KOLLA_STEPS}."
         " To keep the logins instead, set spec.onDelete to Release"
     )
     return Waiting("Deleting", message, after=OBJECT_POLL)
@@ -103,8 +104,6 @@ def logins_have_stopped(state: FederationState) -> RuleResult:
 def nothing_is_restored(state: FederationState) -> RuleResult:
     return release.refuse_restore(f"{state.deployed_by} writes them") if on_delete(state.served) == "Restore" else None
 
-
-DEPLOY: Final = "Run `moorage export` with `--layout kolla-native`, and then `kolla-ansible reconfigure`"
 
 OBJECT_RULES: Final[Rules[FederationState]] = (
     provider_is_in_domain,

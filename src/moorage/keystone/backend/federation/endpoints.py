@@ -136,7 +136,7 @@ def _method(document: JsonObject) -> str:
 
 def _obstacle(oidc: Oidc, role: Role, method: str) -> str:
     if role is Role.INTROSPECTION and oidc.oauth2_introspection and oidc.oauth2_introspection.tls_verify is False:
-        return "tlsVerify is false, and the operator sends no secret to an unverified server"
+        return "tlsVerify is false, and Moorage sends no secret to an unverified server"
     if role is not Role.TOKEN:
         return ""
 

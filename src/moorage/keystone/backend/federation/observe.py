@@ -145,4 +145,6 @@ async def _with_web_server(
     tls = tls_of(ctx, keystone)
     if isinstance(tls, Fault):
         return replace(state, web_server_fault=tls.message)
-    return replace(state, web_server_fault=await web_server.fault(ctx.http.guarded, keystone, tls, desired, document))
+
+    fault = await web_server.fault(ctx.http.guarded, keystone, tls, desired, document, state.files_source)
+    return replace(state, web_server_fault=fault)

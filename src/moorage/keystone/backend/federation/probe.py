@@ -131,7 +131,7 @@ def _unexpected(endpoint: Endpoint, reply: Reply, expected: str) -> Check:
 
     is_provoked = reply.status == 500 and endpoint.client is not None  # only the probe sends an invalid code or token
     if is_provoked or reply.status in _FILTERED or 300 <= reply.status < 400:
-        return _unclear(endpoint, reply, "gives an unclear response; see the operator's log")
+        return _unclear(endpoint, reply, "gives an unclear response; see Moorage's log on standard error")
     return replace(_unreachable(endpoint), retry_after=reply.retry_after)
 
 

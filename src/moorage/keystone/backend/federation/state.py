@@ -13,7 +13,6 @@ from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.backend.sign_on.desired import DesiredObjects, desired_objects_of
 from moorage.keystone.backend.sign_on.objects import FederationObjects
 from moorage.keystone.backend.state import STUCK_SECONDS, BackendState
-from moorage.keystone.types.backend import FINALIZER
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain
@@ -80,7 +79,7 @@ class FederationState(BackendState):
     def recovery_hint(self) -> str:
         if self.deletion_age < STUCK_SECONDS:
             return "It will be retried"
-        return f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
+        return self.finalizer_hint()
 
     def names_missing_object(self, assignment: Assignment) -> bool:
         return self.objects is not None and assignment not in self.roles.resolved

@@ -13,7 +13,7 @@ from moorage.http.errors import HttpError
 from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.backend.sign_on.desired import DesiredObjects
 from moorage.keystone.backend.sign_on.sidecar import base_of, websso_path
-from moorage.keystone.types.external import FEDERATION_SUFFIX, ExternalKeystone
+from moorage.keystone.types.external import KOLLA_STEPS, ExternalKeystone
 
 _TIMEOUT: Final = 10.0
 _MAX_REDIRECTS: Final = 3
@@ -21,13 +21,19 @@ _NO_METHOD: Final = "moorage-check"
 
 
 async def fault(
-    http: Servers, keystone: ExternalKeystone, tls: ssl.SSLContext | None, desired: DesiredObjects, document: Document
+    http: Servers,
+    keystone: ExternalKeystone,
+    tls: ssl.SSLContext | None,
+    desired: DesiredObjects,
+    document: Document,
+    files_source: str,
 ) -> str:
     """Explain why a browser could not log in, or return ""."""
     try:
         if why := await _redirect_fault(http, keystone, tls, desired, document):
-            secret = keystone.metadata.name + FEDERATION_SUFFIX
-            return f"{why}. The cloud's owner must install the files of Secret {secret}, and restart Apache"
+            if keystone.spec.deployed_by and desired.client_id:
+                return f"{why}; {KOLLA_STEPS}"
+            return f"{why}. The cloud's owner must install the files from {files_source}, and restart Apache"
         return await _method_fault(http, keystone, tls, desired.protocol)
     except (HttpError, TimeoutError, ValueError) as error:
         return f"the login path under {keystone.public_base} cannot be checked: {str(error) or 'no response in time'}"

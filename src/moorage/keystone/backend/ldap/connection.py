@@ -36,7 +36,7 @@ CONNECT_TIMEOUT: Final = 3.0
 RESPONSE_TIMEOUT: Final = 5
 _ERRORS: Final = (LDAPException, OSError, ValueError, *NO_LDAP)
 _LOCALHOST: Final = (
-    "Keystone's LDAP library checks the certificate of localhost against the pod's own host name. "
+    "Keystone's LDAP library checks the certificate of localhost against its own host name. "
     "In spec.ldap.url, use another name or address from the certificate, such as 127.0.0.1"
 )
 

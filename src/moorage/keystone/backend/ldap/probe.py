@@ -157,4 +157,6 @@ def _guarded(work: Callable[[], ProbeResult]) -> ProbeResult:
     except Exception as error:  # noqa: BLE001  a library error must not fail the reconcile
         at = extract_tb(error.__traceback__)[-1]  # a full traceback is slow, and its locals contain the password
         _log.warning("directory_probe_broke", error=type(error).__name__, at=f"{at.filename}:{at.lineno}")
-        return ProbeResult("Unknown", "ProbeNotPossible", "the probe failed unexpectedly; see the operator's log")
+        return ProbeResult(
+            "Unknown", "ProbeNotPossible", "the probe failed unexpectedly; see Moorage's log on standard error"
+        )

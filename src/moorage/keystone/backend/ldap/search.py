@@ -65,7 +65,7 @@ def _list_warning(connection: Connection, target: Target) -> str:
 
         scope = SUBTREE if target.subtree else LEVEL
         if limit := list_limit(connection, target.base, target.query, target.page_size, scope):
-            return f"{limit_advice('users', limit)}. Then run `moorage reconcile`"
+            return f"{limit_advice('users', limit)}. To check again, change the annotation moorage.internal/probe-at"
     return ""
 
 

@@ -27,7 +27,7 @@ TTL: Final = timedelta(hours=1)
 """Longest refresh interval. cacheDuration, or half the time until validUntil, may shorten it."""
 MIN_TTL: Final = timedelta(minutes=1)
 RETRY: Final = Backoff(base=15.0, cap=600.0)
-HINT: Final = "; the operator's log says why (a private address needs --allow-private-networks)"
+HINT: Final = "; Moorage's log on standard error says why (a private address needs --allow-private-networks)"
 """Identical for every failure, so that it reveals nothing about the target address."""
 _CONCURRENT: Final = 4
 _log = structlog.get_logger("moorage.fetch")

@@ -26,10 +26,13 @@ def explain(facts: SignOnFacts) -> Explanation:
 
 
 def _steps(facts: SignOnFacts) -> Iterator[Step]:
-    yield from backend_steps(
-        facts.backend, has_newer_facts=isinstance(facts.registration, Registration) and bool(facts.trial)
-    )
+    mapping = facts.registration.mapping if isinstance(facts.registration, Registration) else None
+    yield from backend_steps(facts.backend, has_newer_facts=bool(mapping and facts.trial), has_daemon=facts.has_daemon)
     yield _provider_step(facts)
+
+    if mapping and facts.manifest_differs:
+        message = f"Keystone uses the rules of its mapping {mapping.id}, which differ from spec.mappings"
+        yield warning("mapping", Reason.MANIFEST_DIFFERS, message, see_status(facts))
 
     if isinstance(facts.claims, Step):
         yield facts.claims
@@ -49,7 +52,7 @@ def _steps(facts: SignOnFacts) -> Iterator[Step]:
 
 
 def _unanswered(facts: SignOnFacts, step: str, answer: NoAnswer) -> Step:
-    return unknown(step, Reason.KEYSTONE_NOT_ASKED, f"not checked: {answer.why}", see_status(facts.backend))
+    return unknown(step, Reason.KEYSTONE_NOT_ASKED, f"not checked: {answer.why}", see_status(facts))
 
 
 def _provider_step(facts: SignOnFacts) -> Step:
@@ -58,7 +61,7 @@ def _provider_step(facts: SignOnFacts) -> Step:
         return _unanswered(facts, "provider", facts.registration)
     if facts.registration is None:
         message = f"the identity provider {name} is disabled in Keystone, or it, its protocol or its mapping is missing"
-        return failed("provider", Reason.PROVIDER_DISABLED, message, see_status(facts.backend))
+        return failed("provider", Reason.PROVIDER_DISABLED, message, see_status(facts))
     return passed("provider", f"Keystone accepts logins through {name}")
 
 

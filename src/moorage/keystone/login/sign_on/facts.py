@@ -70,6 +70,8 @@ class SignOnFacts:
     trial: Trial | None = None
     account: Account | NoAnswer | None = None
     project_domain: str = ""
+    has_daemon: bool = True
+    manifest_differs: bool = False
 
     @property
     def mapped_name(self) -> str:

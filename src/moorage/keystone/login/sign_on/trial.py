@@ -6,11 +6,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final
 
+from moorage.keystone.backend.federation.exported import has_declared_effect
 from moorage.keystone.backend.federation.mapping_trial import Trial, try_backend
+from moorage.keystone.backend.sign_on.desired import adoption_of, rules_of, same_rules
 from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.matching import Search
-from moorage.keystone.mapping.rules import honors_domains
-from moorage.keystone.types.backend import Spec
+from moorage.keystone.mapping.rules import Schema, honors_domains
+from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 from moorage.openstack.identity.federation import MappingRules
 
 _REMOTE_USER: Final = "REMOTE_USER"
@@ -31,3 +33,10 @@ def try_login(spec: Spec, mapping: MappingRules | None, claims: Mapping[str, Any
         mapped = replace(mapped, user=mapped.user | {"name": remote_user})
 
     return replace(trial, mapped=mapped)
+
+
+def is_declared(mapping: MappingRules, backend: KeystoneIdentityBackend) -> bool:
+    """Whether these are the backend's rules, as Moorage writes them or as they were imported."""
+    spec = backend.spec
+    written = [rules_of(spec, adoption_of(backend), schema) for schema in (None, Schema(mapping.version))]
+    return has_declared_effect(mapping.rules, spec) or any(same_rules(mapping.rules, rules) for rules in written)

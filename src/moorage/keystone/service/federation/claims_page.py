@@ -1,6 +1,7 @@
 """The page on which a test login ends. It shows the user's own claims, and needs Apache's mod_lua.
 
-It lies below a provider's `auth` path, and so has the same access rules as a real login.
+It lies below a provider's `auth` path, and so has the same access rules as a real login. kolla-ansible's own
+settings have no room for it, so a test login there ends on mod_auth_openidc's page of session information.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from moorage.keystone.backend.sign_on.sidecar import (
     SidecarPart,
     auth_path,
     mellon_path,
+    redirect_path,
 )
 from moorage.keystone.types.federation import Oidc, Saml
 from moorage.render import apache
@@ -25,6 +27,15 @@ SCRIPT: Final = files(__package__).joinpath(SCRIPT_FILE).read_bytes()
 SUFFIX: Final = "/claims"
 MAX_DIRECTIVE_BYTES: Final = 1024
 """For each backend."""
+INFO_OPTIONS: Final = {
+    # id_token means its claims. The module does not escape them in its HTML format, so only JSON is allowed.
+    "OIDCInfoHook": """id_token userinfo remote_user
+    <If "%{QUERY_STRING} =~ /(^|&)info=/ && %{QUERY_STRING} != 'info=json'">
+      Require all denied
+    </If>""",
+    "OIDCBlackListedClaims": "_claim_sources",  # it can contain a token
+}
+"""Entries of keystone_federation_oidc_additional_options."""
 
 
 def directives(parts: Iterable[SidecarPart], prefix: str, directory: str) -> apache.Lines:
@@ -45,3 +56,10 @@ def login_link(base: PublicUrl, provider: str, block: Oidc | Saml) -> str:
         query = {"ReturnTo": page}
 
     return f"{base.url}{path}?{urlencode(query, safe=':/', quote_via=quote)}"
+
+
+def info_link(base: PublicUrl, issuer: str) -> str:
+    """Like `login_link`, for the page that INFO_OPTIONS enables."""
+    redirect_uri = base.url + redirect_path("kolla-ansible")
+    query = {"iss": issuer, "target_link_uri": f"{redirect_uri}?info=json"}
+    return f"{redirect_uri}?{urlencode(query, safe=':/', quote_via=quote)}"

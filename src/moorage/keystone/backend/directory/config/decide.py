@@ -22,7 +22,7 @@ from moorage.keystone.types.backend import (
     FORCE_ROLLOUT,
     LookupFailure,
 )
-from moorage.keystone.types.external import DOMAINS_SUFFIX
+from moorage.keystone.types.external import KOLLA_STEPS
 from moorage.schema.status import stored_rejection
 
 from . import record
@@ -233,9 +233,7 @@ def _not_written(state: DirectoryState, directory: ConfigState, reason: str, why
 def file_is_published(state: DirectoryState) -> RuleResult:
     if state.mount.current:
         return None
-    return Waiting(
-        "WaitingForProjection", f"Secret {_domains_secret(state)} lacks the current {state.file}", after=POLL
-    )
+    return Waiting("WaitingForProjection", f"{state.files_source} lacks the current {state.file}", after=POLL)
 
 
 def file_is_not_overridden(state: DirectoryState) -> RuleResult:
@@ -249,10 +247,6 @@ def file_is_not_overridden(state: DirectoryState) -> RuleResult:
         " Otherwise delete that unused configuration"
     )
     return Waiting("ForeignConfiguration", message, after=OBJECT_POLL)
-
-
-def _domains_secret(state: DirectoryState) -> str:
-    return state.served.spec.keystone_ref.name + DOMAINS_SUFFIX
 
 
 # --- Both
@@ -314,9 +308,11 @@ def _ignored(state: DirectoryState) -> str:
             " The second option disables all domain files,"
             " so run `keystone-manage domain_config_upload --all` first, or use domainConfig Files instead"
         )
+    if state.keystone and state.keystone.deployed_by:
+        return f"Keystone does not use {state.file} yet; {KOLLA_STEPS}"
     return (
-        f"Keystone finds no directory user. The cloud's owner must install {state.file} from Secret"
-        f" {_domains_secret(state)} in [identity] domain_config_dir on every Keystone host,"
+        f"Keystone finds no directory user. The cloud's owner must install {state.file} from"
+        f" {state.files_source} in [identity] domain_config_dir on every Keystone host,"
         " set domain_specific_drivers_enabled to true, and restart Keystone."
         " Files have no effect while domain_configurations_from_database is true"
     )

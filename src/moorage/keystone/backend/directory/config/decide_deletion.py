@@ -8,14 +8,14 @@ from moorage.core.outcome import Failed, Waiting
 from moorage.keystone.backend.directory.state import DirectoryState
 from moorage.keystone.backend.rule import OBJECT_POLL, POLL, RuleResult
 from moorage.keystone.backend.state import Lookup
-from moorage.keystone.types.backend import FINALIZER
+from moorage.keystone.types.external import KOLLA_STEPS
 from moorage.runtime.spec import Event
 
 from . import record
 from .adoption import owns_config
 from .state import IGNORED, ConfigPlan, DeleteConfig, DeleteTrialDomain
 
-_FORCE: Final = f"Remove finalizer {FINALIZER} by hand to leave it in Keystone, where its users can still log in"
+_LEFT: Final = "it in Keystone, where its users can still log in"
 
 
 def stored_config_is_deleted(state: DirectoryState) -> RuleResult:
@@ -29,7 +29,7 @@ def stored_config_is_deleted(state: DirectoryState) -> RuleResult:
     if not record.recorded(state).domain_id and not deletes:
         return None
     if state.failure is not None and isinstance(state.failure.plan, ConfigPlan):
-        return Failed("DomainDeleteFailed", f"{state.failure.message}. {_FORCE}")
+        return Failed("DomainDeleteFailed", f"{state.failure.message}. {state.finalizer_hint(_LEFT)}")
     directory = state.external
     if directory is None or not isinstance(state.lookup, Lookup):
         why = (
@@ -37,7 +37,9 @@ def stored_config_is_deleted(state: DirectoryState) -> RuleResult:
             if state.lookup and not isinstance(state.lookup, Lookup)
             else state.keystone.api_message
         )
-        return Waiting("Deleting", f"waiting to delete the LDAP configuration: {why}. {_FORCE}", after=POLL)
+        return Waiting(
+            "Deleting", f"waiting to delete the LDAP configuration: {why}. {state.finalizer_hint(_LEFT)}", after=POLL
+        )
     if directory.trial_domain:
         return DeleteTrialDomain(directory.trial_domain)
     return DeleteConfig(directory.domain) if directory.stored and deletes else None
@@ -51,7 +53,7 @@ def file_is_uninstalled(state: DirectoryState) -> RuleResult:
     if directory.lookup is not None and directory.lookup.result == IGNORED:
         return None
     message = (
-        f"waiting for the cloud's owner to remove {state.file} from every Keystone host and restart Keystone."
+        f"waiting for the cloud's owner to {_removal(state)}."
         " Set spec.domain.deletionPolicy to Retain to leave the domain and finish"
     )
     return Waiting("Deleting", message, after=OBJECT_POLL)
@@ -64,4 +66,12 @@ def leftover_files(state: DirectoryState) -> tuple[Event, ...]:
     message = (
         f"users can log in until the cloud's owner removes {state.file} from every Keystone host and restarts Keystone"
     )
+    if state.keystone and state.keystone.deployed_by:
+        message = f"users can log in until you {_removal(state)}"
     return (Event("Warning", "DomainFileRetained", message),) if state.served.status.domain_id else ()
+
+
+def _removal(state: DirectoryState) -> str:
+    if state.keystone and state.keystone.deployed_by:
+        return f"remove the backend's manifest, then {KOLLA_STEPS}"
+    return f"remove {state.file} from every Keystone host and restart Keystone"
