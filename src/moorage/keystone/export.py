@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
@@ -11,16 +12,20 @@ from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.assignments import assignments_of
 from moorage.keystone.backend.ldap.api_config import api_config
 from moorage.keystone.backend.ldap.variant import conf_key, validated_section
+from moorage.keystone.backend.oidc.variant import client_files
+from moorage.keystone.backend.provider.served import published_key
 from moorage.keystone.backend.reference import is_external, keystone_key, keystone_type
 from moorage.keystone.backend.sign_on import remote_id_variables
 from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX, federated, provider_name
 from moorage.keystone.external import web_server
 from moorage.keystone.external.manifests import passphrase_of
 from moorage.keystone.external.web_server import WebServer
+from moorage.keystone.importing.oidc_settings import Metadata
 from moorage.keystone.offline import Documents, external_keystones
 from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.domains import project_all
 from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.external import ExternalKeystone
 from moorage.keystone.types.federation import Oidc
@@ -60,6 +65,9 @@ class OidcLogin:
     oidc: Oidc
     rules: tuple[JsonObject, ...]
     """`spec.mappings`, as in the manifest."""
+    backend: KeystoneIdentityBackend = field(repr=False)
+    metadata: Metadata = field(repr=False)
+    authorities: bytes = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,16 +155,21 @@ def identity(
             web if web.attached else None,
             given is None and web_server.SECRETS_FILE in web.files,
             tuple(_existing_logins(backends)),
-            tuple(_oidc_logins(backends)),
+            tuple(_oidc_logins(backends, web)),
         )
 
 
-def _oidc_logins(backends: Iterable[AttachedBackend]) -> Iterator[OidcLogin]:
+def _oidc_logins(backends: Iterable[AttachedBackend], web: WebServer) -> Iterator[OidcLogin]:
     for item in sorted(backends, key=lambda item: item.name):
         spec = item.backend.spec
-        if spec.oidc:
-            rules = tuple(rule.to_wire() for rule in spec.mappings or ())
-            yield OidcLogin(provider_name(item.backend), spec.oidc, rules)
+        if spec.oidc is None or item.name not in web.attached:
+            continue
+
+        provider = provider_name(item.backend)
+        rules = tuple(rule.to_wire() for rule in spec.mappings or ())
+        documents = (json.loads(web.files[published_key(provider, kind)].content) for kind in Metadata._fields)
+        _, authorities = client_files(spec.oidc, item.inputs)
+        yield OidcLogin(provider, spec.oidc, rules, item.backend, Metadata(*documents), authorities)
 
 
 def _existing_logins(backends: Iterable[AttachedBackend]) -> Iterator[ExistingLogin]:

@@ -28,7 +28,7 @@ def find(identity: Identity, current: Deployment) -> Iterator[Conflict | Note | 
         before = current.oidc_config.settings(login.oidc.issuer, login.provider)
         after = exported.settings(login.oidc.issuer, login.provider)
         if before and after:
-            yield from _changed_settings(login, before, after, current)
+            yield from changed_settings(login, before, after, current)
             yield from _stricter_defaults(login, before, current)
 
 
@@ -88,7 +88,7 @@ def _exported(identity: Identity) -> OidcConfig:
     return installed.oidc_config
 
 
-def _changed_settings(
+def changed_settings(
     login: OidcLogin, before: ProviderSettings, after: ProviderSettings, current: Deployment
 ) -> Iterator[Conflict]:
     fix = "declare it in spec.oidc if that has a field for it, or keep your Apache configuration"

@@ -90,6 +90,7 @@ def export_files(
         output = list(kolla_native.layout(cloud, Folder.read(out)))
     else:
         output = [*conflicts.find(cloud), *precautions.steps(cloud, layout), *LAYOUTS[layout](cloud)]
+        output += _other_writer(cloud.identity)
 
     refused = [*_invalid(found.findings), *(item for item in (*parts, *output) if isinstance(item, Skipped))]
     warnings = [finding for finding in found.findings if finding.severity == "warning"]
@@ -97,6 +98,9 @@ def export_files(
     left_out = list(_left_out(found.admitted, cloud.logins))
     notes = [*found.notes, *left_out, *sorted(cloud.current.unchecked)]
     notes += [item for item in output if isinstance(item, Note)]
+
+    if in_place and refused:  # a refused backend would look as if it had been removed
+        conflicting = []
 
     # A partial export would delete the files of the refused backends.
     if refused or any(conflict.reason not in accepted for conflict in conflicting):
@@ -124,6 +128,13 @@ def _kolla_deployment(out: Path, current: Sequence[Path]) -> Deployment:
 
     others = [path for path in current if path.resolve() != out.resolve()]
     return read_deployment([out, *others], "kolla-ansible")
+
+
+def _other_writer(found: Identity | None) -> Iterator[Skipped]:
+    if found and found.oidc_logins and found.keystone.spec.deployed_by:
+        yield found.refusal(
+            f"spec.deployedBy: only --layout {IN_PLACE} exports the mappings; use it, or remove the field"
+        )
 
 
 def _kept_passphrase(out: Path) -> str | None:

@@ -187,9 +187,14 @@ def _covers(rules: Sequence[_Rule], others: Sequence[_Rule]) -> bool:
     return all(any(rule.covers(other) for rule in rules) for other in others)
 
 
+def claim_of(key: str) -> str:
+    """A claim has the same value as a header and as a variable."""
+    return key.upper().replace("-", "_").removeprefix("HTTP_")
+
+
 def _id_sources(rules: Sequence[JsonObject]) -> tuple[str, ...]:
-    """A claim has the same value as a header and as a variable. Without a mapped user, Keystone takes REMOTE_USER."""
-    found = (id_source(rule, lambda key: key.upper().replace("-", "_").removeprefix("HTTP_")) for rule in rules)
+    """Without a mapped user, Keystone takes REMOTE_USER."""
+    found = (id_source(rule, claim_of) for rule in rules)
     return tuple(filter(None, found)) or ("{REMOTE_USER}",)
 
 

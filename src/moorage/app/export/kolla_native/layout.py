@@ -2,24 +2,79 @@
 
 from __future__ import annotations
 
-from moorage.app.export.model import Cloud, File, Output, Step
+import shlex
+from collections.abc import Iterator, Sequence
+from pathlib import Path
 
-from . import domains, volumes
+from moorage.app.export.current.deployment import Deployment
+from moorage.app.export.model import Cloud, Conflict, File, Output, Step
+from moorage.app.export.reasons import Reason
+from moorage.core.errors import InputError
+
+from . import domains, providers, volumes
 from .folder import Folder
 
 
 def layout(cloud: Cloud, folder: Folder) -> Output:
     """Each part also runs without backends, so that it notices those that were removed."""
-    identity = list(domains.layout(cloud, folder))
+    yield from _unread_inputs(cloud.current, folder)
+
+    identity = [*domains.layout(cloud, folder), *providers.layout(cloud, folder)]
     storage = list(volumes.layout(cloud, folder))
     output = [*identity, *storage]
 
     yield from folder.place(item for item in output if isinstance(item, File))
     yield from (item for item in output if not isinstance(item, File) and not _comes_last(item))
 
-    tags = [*(["keystone"] if identity else []), *(["cinder", "nova"] if storage else [])]
-    yield Step(f"Run `kolla-ansible reconfigure -i INVENTORY --tags {','.join(tags)}`.")
+    tags = []
+    if _has_files(identity):
+        tags.append("keystone")
+    if _has_files(identity) and cloud.current.setting("enable_horizon").is_true():
+        tags.append("horizon")
+        yield from _horizon_steps(cloud)
+    if _has_files(storage):
+        tags += ["cinder", "nova"]
+
+    if tags:
+        yield Step(f"Run `{_reconfigure_command(folder, tags)}`.")
+    if "keystone" in tags:
+        yield Step("Run `moorage apply`, which checks the result and assigns the roles.")
     yield from filter(_comes_last, output)
+
+
+def _unread_inputs(current: Deployment, folder: Folder) -> Iterator[Conflict]:
+    """Unknown passwords stay templates. Any other unknown setting could be overridden."""
+    if current.kolla is None or not current.kolla.has_globals:
+        why = "not checked: it is encrypted or unreadable, and the export could override its settings"
+        raise InputError(str(folder.path / "globals.yml"), why, "Decrypt it for the time of the export")
+
+    for place, message in sorted(current.unread):
+        if place != str(folder.path / "passwords.yml"):
+            yield Conflict(Reason.NOT_CHECKED, place, f"{message}, and the export could override them")
+
+
+def _horizon_steps(cloud: Cloud) -> Iterator[Step]:
+    """kolla-ansible lists the providers itself."""
+    current = cloud.current
+    new = [name for name in (cloud.logins.domains if cloud.logins else ()) if name not in current.domains]
+    choices = current.variable("horizon_keystone_domain_choices").fields()
+
+    if new and not current.variable("horizon_keystone_multidomain").is_true():
+        yield Step("Set horizon_keystone_multidomain to true, so that Horizon asks for a domain.")
+    if len(choices) > 1 and (missing := [name for name in new if name not in choices]):
+        yield Step(f"Add {', '.join(missing)} to horizon_keystone_domain_choices.")
+
+
+def _reconfigure_command(folder: Folder, tags: Sequence[str]) -> str:
+    words = ["kolla-ansible", "reconfigure", "-i", "INVENTORY", "--tags", ",".join(tags)]
+    if folder.path.resolve() != Path("/etc/kolla").resolve():
+        words += ["--configdir", str(folder.path.absolute())]
+
+    return shlex.join(words)
+
+
+def _has_files(output: Sequence[object]) -> bool:
+    return any(isinstance(item, File) for item in output)
 
 
 def _comes_last(item: object) -> bool:

@@ -1,0 +1,132 @@
+"""Compare the exported providers with those that kolla-ansible declares now."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from moorage.app.export import oidc_conflicts
+from moorage.app.export.current import kolla_federation, oidc_metadata
+from moorage.app.export.current.deployment import Declared, Deployment, Kolla
+from moorage.app.export.model import Conflict, Output, Step
+from moorage.app.export.reasons import Reason
+from moorage.core.meta import JsonObject
+from moorage.keystone.backend.adoption.changes import may
+from moorage.keystone.backend.effects import Effect, claim_of, of_rules
+from moorage.keystone.backend.federation.exported import NOBODY
+from moorage.keystone.export import OidcLogin
+from moorage.keystone.importing.oidc_settings import OidcConfig
+from moorage.keystone.mapping.rules import keystone_rules
+
+from .shared_settings import VARIABLES_FILE, operators_value
+
+
+def present_provider(login: OidcLogin, kolla: Kolla) -> Declared | None:
+    return _named(kolla.providers, login.provider)
+
+
+def _named(entries: Sequence[Declared], name: str) -> Declared | None:
+    """An overridden entry counts if there is no other, because the operator is handing it over."""
+    return max((item for item in entries if item.name == name), key=lambda item: item.in_effect, default=None)
+
+
+def of_lists(logins: Sequence[OidcLogin], kolla: Kolla) -> Output:
+    """Every provider needs exactly one writer: a manifest, or an entry of other_identity_providers."""
+    exported = {login.provider for login in logins}
+    others = {item.name for item in kolla.providers if item.origin == "other"}
+
+    for item in kolla.providers:
+        if item.origin == "other" and item.name in exported:
+            why = f"{item.name} has a manifest too; to hand it over, move this entry to keystone_identity_providers"
+            yield Conflict(Reason.OIDC_REPLACED, item.entry.place, why)
+        elif item.origin == "keystone" and item.name not in exported | others:
+            why = (
+                f"the export overrides this list, and {item.name} has no manifest; write one with `moorage keystone"
+                " audit --out`, or move the entry to other_identity_providers"
+            )
+            yield Conflict(Reason.OIDC_REPLACED, item.entry.place, why)
+        elif item.origin == "moorage" and item.name not in exported | others:
+            why = f"{item.name} no longer has a manifest, so its users will be refused"
+            yield Conflict(Reason.BACKEND_REMOVED, item.entry.place, why)
+
+    for item in (*kolla.providers, *kolla.mappings):
+        own_folder = kolla.folder.absolute() / "moorage"
+        if item.origin == "other" and any(source.path.is_relative_to(own_folder) for source in item.files):
+            why = f"the export deletes the files in {own_folder} that it no longer needs; name a copy of your own"
+            yield Conflict(Reason.OIDC_REPLACED, item.entry.place, why)
+
+    replaced = {item.entry.get("attribute_mapping").text() for item in kolla.providers if item.origin == "keystone"}
+    needed = {item.entry.get("attribute_mapping").text() for item in kolla.providers if item.origin == "other"}
+    settled = (replaced - needed) | {item.name for item in kolla.mappings if item.origin == "other"}
+    for item in kolla.mappings:
+        if item.origin == "keystone" and item.name not in settled:
+            why = f"the export overrides this list; move {item.name} to other_identity_mappings, or remove it"
+            yield Conflict(Reason.OIDC_REPLACED, item.entry.place, why)
+
+    lists = [operators_value(kolla, f"keystone_identity_{kind}") for kind in ("providers", "mappings")]
+    if overridden := [value for value in lists if value.is_set]:
+        names = " and ".join(value.path for value in overridden)
+        instruction = f"Remove {names} from {overridden[0].file}. {VARIABLES_FILE} now overrides any edit there."
+        yield Step(instruction, after_deployment=True)
+
+
+def of_provider(login: OidcLogin, current: Deployment, kolla: Kolla) -> Iterator[Conflict]:
+    """A handover must change nothing. Later, the manifest is the source, and only new user IDs need consent."""
+    present = present_provider(login, kolla)
+    if present is None:
+        return
+
+    declared = {"identifier": login.oidc.issuer, "openstack_domain": login.backend.spec.domain.name}
+    for name, text in declared.items():
+        if (value := present.entry.get(name)).is_set and not value.is_unresolved() and value.text() != text:
+            why = f"the export changes this to {text}, so users may lose their accounts or get those of others"
+            yield Conflict(Reason.USER_IDS_CHANGED, value.place, why)
+
+    if mapping := _named(kolla.mappings, present.entry.get("attribute_mapping").text()):
+        yield from _changed_rules(login, mapping)
+    if present.origin != "moorage":
+        yield from _changed_metadata(login, present, current)
+
+
+def _changed_rules(login: OidcLogin, mapping: Declared) -> Iterator[Conflict]:
+    if mapping.rules in (None, NOBODY):
+        return
+
+    try:
+        effects = of_rules(_comparable(mapping.rules), _comparable(keystone_rules(login.backend.spec.mappings)))
+    except (TypeError, KeyError, AttributeError):
+        why = "its file is not a list of mapping rules, so it cannot be compared; correct it"
+        yield Conflict(Reason.NOT_CHECKED, mapping.entry.place, why)
+        return
+
+    why = f"spec.mappings of {login.backend.key.name} differs from these rules, and {may(*effects)}"
+    if Effect.CHANGES_USER_IDS in effects:
+        yield Conflict(Reason.USER_IDS_CHANGED, mapping.files[0].label, why)
+    if effects - {Effect.CHANGES_USER_IDS} and mapping.origin != "moorage":
+        yield Conflict(Reason.MAPPING_REPLACED, mapping.files[0].label, why)
+
+
+def _comparable(rules: Sequence[JsonObject]) -> list[JsonObject]:
+    return [rule | {"remote": [item | {"type": claim_of(item["type"])} for item in rule["remote"]]} for rule in rules]
+
+
+def _changed_metadata(login: OidcLogin, present: Declared, current: Deployment) -> Iterator[Conflict]:
+    """Only the provider's own files are replaced, so both sides have the same directives."""
+    installed = Deployment(unchecked=current.unchecked)
+    installed.oidc_config.add(kolla_federation.server_directives(current))
+    oidc_metadata.add(installed, present.files)
+
+    issuer = login.oidc.issuer
+    metadata = login.metadata
+    before = installed.oidc_config.settings(issuer, login.provider)
+    if before is None:
+        why = f"the settings of {issuer} cannot be read from its files, so compare them with spec.oidc yourself"
+        yield Conflict(Reason.NOT_CHECKED, present.entry.get("metadata_folder").place, why)
+        return
+
+    if (secret := kolla_federation.client_secret(current, issuer)) and secret.is_unresolved():  # its template stays
+        metadata = metadata._replace(client=metadata.client | {"client_secret": before.get("OIDCClientSecret")})
+
+    after = OidcConfig(installed.oidc_config.directives, {issuer: metadata}).settings(issuer, login.provider)
+    assert after is not None
+    installed.oidc.append(present.entry.place)
+    yield from oidc_conflicts.changed_settings(login, before, after, installed)

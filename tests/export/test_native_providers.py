@@ -1,0 +1,241 @@
+"""OIDC providers in the layout kolla-native. tests/kolla deploys the same files."""
+
+import json
+
+import jinja2
+import pytest
+import yaml
+from tests.export import kolla_folder as kolla
+from tests.export.deployments import write
+from tests.export.manifests import TEMPLATE_TEXT, cloud, saml, secret
+from tests.keystone.external import federated
+
+from moorage.apiserver.patch import merge_patch
+from moorage.app.export.kolla_native.shared_settings import OPTIONS, VARIABLES_FILE
+from moorage.app.export.run import export_files
+from moorage.core.errors import InputError
+from moorage.keystone.backend.federation.exported import NOBODY
+
+ENTRY = kolla.PROVIDER | {"attribute_mapping": "acme", "openstack_domain": "acme", "public_name": "Company login"}
+GLOBALS = kolla.GLOBALS | {"keystone_identity_providers": [ENTRY]}
+HANDED_BACK = {name.replace("keystone", "other"): value for name, value in GLOBALS.items()}
+WITHOUT_PROVIDERS = {"enable_horizon": False}
+KEYS = {"keystone_federation_oidc_jwks_uri": kolla.DOCUMENT["jwks_uri"]}
+BEARER = {"oauth2JWT": {"enabled": True}}
+MAPPING = "moorage/mappings/acme-moorage-mapping.json"
+CLIENT = "moorage/oidc/acme/127.0.0.1%3A1.client"
+
+
+def acme(client_secret='client"secret', **spec):
+    endpoints = {
+        "authorizationEndpoint": kolla.DOCUMENT["authorization_endpoint"],
+        "tokenEndpoint": kolla.DOCUMENT["token_endpoint"],
+        "jwksURI": kolla.DOCUMENT["jwks_uri"],
+    }
+    backend = federated.oidc(claim="OIDC-sub", issuer=kolla.ISSUER, endpoints=endpoints, responseType="id_token")
+    return [merge_patch(backend, {"spec": spec}), secret("client", clientSecret=client_secret)]
+
+
+def rules(claim="OIDC-sub", **condition):
+    conditions = [{"type": "OIDC-groups", **condition}] if condition else []
+    return [{"remote": [{"type": claim}, *conditions], "local": [{"user": {"name": "{0}"}}]}]
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return kolla.kolla_folder(tmp_path, {"globals.yml": GLOBALS})
+
+
+def export(folder, documents, *accepted, layout="kolla-native", deployed_by="kolla-ansible"):
+    manifests = folder.parent / "cloud.yaml"
+    manifests.write_text(yaml.safe_dump_all([cloud(deployedBy=deployed_by), *documents]))
+    return export_files([str(manifests)], folder, layout, (), accepted=accepted)
+
+
+def reasons(result):
+    assert not result.refused
+    return {conflict.reason for conflict in result.conflicts}
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def read(folder, name):
+    return yaml.safe_load((folder / name).read_text())
+
+
+def test_handover_keeps_the_operators_files_label_and_template(folder):
+    before = contents(folder)
+    assert reasons(export(folder, acme())) == set()
+
+    assert before.items() < contents(folder).items()
+    assert read(folder, VARIABLES_FILE)["moorage_identity_providers"][0]["public_name"] == "Company login"
+    assert "{{ acme_secret | to_json }}" in (folder / CLIENT).read_text()
+
+
+@pytest.mark.parametrize("variables", [GLOBALS, WITHOUT_PROVIDERS])
+def test_second_export_changes_nothing(folder, variables):
+    write(folder, {"globals.yml": variables})
+    assert export(folder, acme()).written
+    first = contents(folder)
+
+    write(folder, {"globals.yml": variables})
+    assert export(folder, acme()).written
+    assert contents(folder) == first
+
+
+def test_first_provider_keeps_the_order_of_methods(folder):
+    write(folder, {"globals.yml": WITHOUT_PROVIDERS})
+    export(folder, acme())
+
+    text = (folder / "config/keystone/keystone.conf").read_text()
+    assert "methods = external,password,token,oauth1,mapped,application_credential," in text
+    assert text.rstrip().endswith(",openid")
+
+
+@pytest.mark.parametrize(
+    ("files", "spec", "reason"),
+    [
+        ({}, {"mappings": rules(anyOneOf=["staff"])}, "MappingReplaced"),
+        ({}, {"domain": {"name": "other"}}, "UserIDsChanged"),
+        ({}, {"oidc": {"scopes": ["openid"]}}, "OIDCSettingChanged"),
+        ({"oidc/127.0.0.1%3A1.conf": '{"auth_request_params": "acr_values=mfa"}'}, {}, "OIDCSettingChanged"),
+        ({}, {"oidc": {"identityProviderName": "other"}}, "OIDCReplaced"),
+        ({"globals.yml": HANDED_BACK}, {}, "OIDCReplaced"),
+        ({}, {"oidc": BEARER}, "SettingNotExported"),
+        ({}, {"oidc": {"stateInputHeaders": "both"}}, "SettingNotExported"),
+        ({"globals.yml": GLOBALS | KEYS}, {}, "LoginRestrictionDropped"),
+        ({"globals.yml": dict.fromkeys(KEYS, "https://127.0.0.1:2")}, {}, "LoginRestrictionDropped"),
+        ({"globals.yml": WITHOUT_PROVIDERS}, {"mappings": rules(notAnyOf=["гости"])}, "LoginRestrictionDropped"),
+        ({"globals.yml": WITHOUT_PROVIDERS}, {"mappings": rules("OIDC-name")}, "SettingNotExported"),
+        (
+            {"globals.yml": {"keystone_federation_oidc_claim_delimiter": ","}},
+            {"mappings": rules(notAnyOf=["guests"])},
+            "LoginRestrictionDropped",
+        ),
+        ({"globals.yml": GLOBALS | {OPTIONS: {"OIDCPassClaimsAs": "headers"}}}, {}, "SettingIncompatible"),
+        ({"globals.yml": {"enable_keystone_federation": False}}, {}, "SettingIncompatible"),
+        ({"config/keystone.conf": "[auth]\nmethods = password\n"}, {}, "AuthMethodsChanged"),
+        ({"globals.d/sso.yml": kolla.VAULT}, {}, "NotChecked"),
+        ({"globals.yml": {"keystone_identity_providers": "{{ lookup('vars', 'x') }}"}}, {}, "NotChecked"),
+        ({"rules.json": '{"rules": 1}'}, {}, "NotChecked"),
+    ],
+)
+def test_conflict_writes_nothing(folder, files, spec, reason):
+    write(folder, files)
+    before = contents(folder)
+
+    assert reasons(export(folder, acme(**spec))) == {reason}
+    assert contents(folder) == before
+
+
+@pytest.mark.parametrize(
+    ("documents", "options", "field"),
+    [
+        (acme(), {"deployed_by": None}, "spec.deployedBy"),
+        (acme(), {"layout": "kolla-ansible"}, "spec.deployedBy"),
+        (saml(), {}, "spec.saml"),
+        (acme(oidc={"protocolID": "mapped"}), {}, "spec.oidc.protocolID"),
+        (acme(mappingSchemaVersion="3.0"), {}, "spec.mappingSchemaVersion"),
+        (acme(domain={"name": "{{ 7 }}"}), {}, "spec.domain.name"),
+    ],
+)
+def test_setting_without_a_form_is_refused(folder, documents, options, field):
+    (refusal,) = export(folder, documents, **options).refused
+    assert refusal.why.startswith(field)
+
+
+@pytest.mark.parametrize(("label", "is_written"), [("Université d'Acme", True), ('a"b', False), ("{{ 7 }}", False)])
+def test_label_for_horizon(folder, label, is_written):
+    documents = acme()
+    documents[0]["metadata"]["annotations"] = {"moorage.internal/public-name": label}
+
+    assert export(folder, documents).written == is_written
+    assert not is_written or read(folder, VARIABLES_FILE)["moorage_identity_providers"][0]["public_name"] == label
+
+
+def test_later_edits_need_consent_only_for_new_user_ids(folder):
+    export(folder, acme())
+
+    assert export(folder, acme(mappings=rules(anyOneOf=["staff"]))).written
+    assert reasons(export(folder, acme(mappings=rules("OIDC-email")))) == {"UserIDsChanged"}
+
+
+def test_bearer_tokens_need_the_declared_audience(folder):
+    write(folder, {"globals.yml": GLOBALS | KEYS})
+    export(folder, acme(oidc=BEARER))
+
+    assert {"type": "OIDC-aud", "any_one_of": ["keystone"]} in read(folder, MAPPING)[0]["remote"]
+
+
+def test_removed_provider_admits_nobody(folder):
+    export(folder, acme())
+    write(folder, {"globals.yml": WITHOUT_PROVIDERS})
+    assert reasons(export(folder, [])) == {"BackendRemoved"}
+
+    for accepted in (["BackendRemoved"], []):
+        assert export(folder, [], *accepted).written
+        assert read(folder, MAPPING) == NOBODY
+        assert read(folder, VARIABLES_FILE)["enable_keystone_federation"] is True
+        assert not (folder / CLIENT).exists()
+
+
+def test_provider_is_handed_back(folder):
+    export(folder, acme())
+    write(folder, {"globals.yml": HANDED_BACK})
+
+    assert export(folder, []).written
+    assert read(folder, VARIABLES_FILE)["moorage_identity_providers"] == []
+
+
+def test_operators_options_are_not_overridden(folder):
+    export(folder, acme())
+    write(folder, {"globals.yml": {OPTIONS: {"OIDCCookieSameSite": "On"}}})
+    export(folder, acme())
+
+    assert OPTIONS not in read(folder, VARIABLES_FILE)
+
+
+def test_text_survives_templating(folder):
+    write(folder, {"globals.yml": WITHOUT_PROVIDERS})
+    export(folder, acme(TEMPLATE_TEXT, mappings=rules(anyOneOf=[TEMPLATE_TEXT])))
+    client, mapping = (json.loads(jinja2.Template((folder / name).read_text()).render()) for name in (CLIENT, MAPPING))
+
+    assert client["client_secret"] == TEMPLATE_TEXT
+    assert mapping[0]["remote"][1]["any_one_of"] == [TEMPLATE_TEXT]
+
+
+def test_edited_file_is_kept_until_it_is_handed_over(folder):
+    export(folder, acme())
+    write(folder, {MAPPING: json.dumps(kolla.RULES)})
+
+    export(folder, acme(mappings=rules(anyOneOf=["staff"])))
+    assert read(folder, MAPPING) == kolla.RULES
+
+    (folder / "moorage/proposed" / MAPPING).rename(folder / MAPPING)
+    export(folder, acme(mappings=rules(anyOneOf=["admins"])))
+    assert "admins" in (folder / MAPPING).read_text()
+
+
+def test_linked_folder_is_followed(folder, tmp_path):
+    (tmp_path / "checkout").mkdir()
+    (folder / "globals.d").symlink_to(tmp_path / "checkout")
+
+    assert export(folder, acme()).written
+    assert list((tmp_path / "checkout").iterdir())
+
+
+def test_encrypted_passwords_stay_templates(folder):
+    write(folder, {"passwords.yml": kolla.VAULT})
+    result = export(folder, acme())
+
+    assert reasons(result) == set()
+    assert "not checked" in str(result.notes)
+    assert "{{ acme_secret | to_json }}" in (folder / CLIENT).read_text()
+
+
+def test_encrypted_globals_stop_the_export(folder):
+    write(folder, {"globals.yml": kolla.VAULT})
+    with pytest.raises(InputError, match="not checked"):
+        export(folder, acme())
