@@ -113,5 +113,6 @@ def _to_wire(result: ExportSummary) -> JsonObject:
         "steps": [step.instruction for step in result.steps],
         "refused": [{"kind": item.kind, **item.key._asdict(), "why": item.why} for item in result.refused],
         "conflicts": [asdict(conflict) for conflict in result.conflicts],
+        "notes": [note._asdict() for note in result.notes],
         "warnings": [finding._asdict() for finding in result.warnings],
     }

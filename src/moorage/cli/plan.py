@@ -73,7 +73,7 @@ def command(
     """
     import asyncio
 
-    from moorage.app.export.current.read import read_deployment
+    from moorage.app.export.current.read import read_any_tool
     from moorage.app.operator import allowed_networks
     from moorage.app.plan.file_settings import with_installed_files
     from moorage.app.plan.resources import load, refuse_other_systems
@@ -93,7 +93,7 @@ def command(
         refuse_other_systems(manifests)
 
     allowed = allowed_networks(federation_metadata_allow_cidrs)
-    deployment = read_deployment(current)
+    deployment = read_any_tool(current)
 
     def complete(resources: Resources) -> Resources:
         """A Secret that a cluster lacks would really block its backend, so it gets no stand-in."""

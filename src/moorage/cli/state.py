@@ -28,7 +28,7 @@ current_option = click.option(
     "--current",
     type=_PATH,
     multiple=True,
-    help="An installed domain file, or a folder of them, to compare the new files with. Repeatable.",
+    help="Installed domain files, or the deployment tool's configuration, to compare with. Repeatable.",
 )
 
 
@@ -79,7 +79,7 @@ def change_cloud(options: StateOptions, request: Request, *, dry_run: bool, curr
     """Show the plan, ask, apply it and exit."""
     import asyncio
 
-    from moorage.app.export.current.read import read_deployment
+    from moorage.app.export.current.read import read_any_tool
     from moorage.app.operator import allowed_networks
     from moorage.app.plan.file_settings import with_installed_files
     from moorage.app.state.cloud import Cloud
@@ -91,7 +91,7 @@ def change_cloud(options: StateOptions, request: Request, *, dry_run: bool, curr
     assert options.state is not None
     logs.configure_for_command()
     allowed = allowed_networks(options.federation_metadata_allow_cidrs)
-    deployment = read_deployment(current)
+    deployment = read_any_tool(current)
 
     def ask() -> None:
         if not options.yes:

@@ -1,6 +1,9 @@
 """`--out`."""
 
+import json
+
 import pytest
+from tests.export.kolla_folder import DOCUMENT, DOMAIN, DOMAIN_FILE, GLOBALS, ISSUER, VAULT, kolla_folder
 from tests.keystone.audit.fake_keystone import PASSWORD, rule
 from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
@@ -113,3 +116,33 @@ def test_provider_in_a_directory_domain_is_skipped_with_the_alternative(fake, ru
     assert "a domain of its own" in note
     assert "user.type local" in note
     assert specs(tmp_path / "out").keys() == {"keystone", "corp"}
+
+
+def test_kolla_inputs_leave_nothing_to_fill_in(fake, run, tmp_path):
+    fake.add_domain("corp")
+    fake.add_provider("acme", rule("OIDC-sub"), remote_ids=[ISSUER])
+    authority = Authority().pem.decode()
+    document = DOCUMENT | {"response_types_supported": ["id_token"], "subject_types_supported": ["public"]}
+    changes = {
+        "globals.yml": GLOBALS | {"kolla_copy_ca_into_containers": True},
+        "certificates/ca/own.crt": authority,
+        "oidc/127.0.0.1%3A1.provider": json.dumps(document),
+        DOMAIN_FILE: f"{DOMAIN}use_tls = true\ntls_cacertfile = /etc/pki/tls/certs/ca-bundle.crt\n",
+    }
+    kolla_folder(tmp_path, changes)
+
+    result = run("--out=out", "--directories=none", "--current=kolla", "--deployed-by=kolla-ansible")
+
+    found = specs(tmp_path / "out")
+    assert not any(text in result.stderr for text in ("fill in", "not imported", "annotate"))
+    assert found["keystone"]["authMethods"] == ["password", "token", "openid", "application_credential"]
+    assert "endpoints" not in found["acme"]["oidc"]
+    assert authority.splitlines()[1] in (tmp_path / "out/corp.secrets.yaml").read_text()
+
+
+def test_encrypted_kolla_variables_make_the_audit_incomplete(audit, tmp_path):
+    kolla_folder(tmp_path, {"globals.yml": VAULT})
+    report = audit("--current=kolla")
+
+    assert not report["complete"]
+    assert [gap["object"] for gap in report["notSeen"] if gap["id"] == "not-checked"] == ["kolla/globals.yml"]

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 import yaml
 from tests.cli.runner import run_moorage
+from tests.export.kolla_folder import DOMAIN_FILE, VAULT, kolla_folder
 from tests.keystone.backend import descriptors
 from tests.keystone.external.federated import PAIR
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
@@ -163,3 +164,18 @@ async def test_the_command_compares_an_installed_file_without_secrets(env, tmp_p
     assert result.returncode == 4
     assert "~ update file keystone.corp.conf  [WIDENS ACCESS]" in result.stdout
     assert BIND_PASSWORD not in result.stdout + result.stderr
+
+
+async def test_unchanged_kolla_domain_has_no_changes_but_reports_unread_files(env, tmp_path):
+    install_file(env.cloud)
+    options = env.cloud.files["corp"] | {"user_enabled_invert": "True", "user_enabled_default": "False"}
+    text = render_ini({"identity": {"driver": "ldap"}, "ldap": options | {"password": "{{ corp_password }}"}})
+    kolla_folder(tmp_path, {DOMAIN_FILE: text, "passwords.yml": VAULT})
+    backend = adopting(ldap(filter=options["user_filter"]))
+    given = yaml.safe_dump_all([prerequisites(env.auth_url, "Files")[0], backend])
+
+    words = ["plan", "-", "--current", "kolla"]
+    result = await asyncio.to_thread(run_moorage, words, tmp_path, given=given, env=clouds.credentials(env.cloud))
+
+    assert "update file" not in result.stdout
+    assert "kolla/passwords.yml: not checked" in result.stdout

@@ -10,7 +10,7 @@ from moorage.cinder.export import CephFiles, VolumeBackend
 from moorage.keystone.backend.effects import Effect, of_option
 from moorage.keystone.backend.ldap.external import PAGING_OPTIONS, TIMEOUT_OPTIONS
 from moorage.keystone.backend.ldap.stored import effective_options
-from moorage.keystone.export import Identity, Logins
+from moorage.keystone.export import Domain, Identity, Logins
 from moorage.keystone.external.web_server import WebServer
 from moorage.keystone.importing.ldap import LDAP_DRIVERS
 from moorage.render.ini import encode
@@ -31,8 +31,9 @@ def find(cloud: Cloud) -> Iterator[Conflict | Note | Step]:
     """A note describes a difference that does not stop the export."""
     current = cloud.current
     if cloud.identity:
-        yield from _replaced_domains(cloud.identity, current)
-        yield from _ignored_domain_files(cloud.identity, current)
+        for domain in cloud.identity.domains:
+            yield from replaced_domain(domain, current)
+        yield from ignored_domain_files(cloud.identity, current)
     if cloud.identity and cloud.identity.federation and cloud.logins:
         yield from oidc_conflicts.find(cloud.identity, current)
         yield from _replaced_login_paths(cloud.identity, cloud.logins, current)
@@ -49,32 +50,34 @@ def mounts_in_use(current: Deployment, paths: Collection[str], fix: str) -> Iter
             yield Conflict(Reason.MOUNT_PATH_IN_USE, mount.place, f"a pod can mount {mount.path} only once; {fix}")
 
 
-def _replaced_domains(identity: Identity, current: Deployment) -> Iterator[Conflict | Note]:
-    existing = {name.lower(): section for name, section in current.domains.items()}  # as MySQL compares names
-    for domain in identity.domains:
-        if (section := existing.get(domain.name.lower())) is None:
-            continue
+def replaced_domain(domain: Domain, current: Deployment) -> Iterator[Conflict | Note]:
+    known = current.domain_named(domain.name)
+    if (section := current.domains.get(known)) is None:
+        return
 
-        # A file's escapes are resolved when it is read, unlike those in a tool's variables.
-        is_resolved = domain.name.lower() in map(str.lower, current.domain_files)
-        options = domain.options if isinstance(domain.settings, bytes) or is_resolved else domain.settings["ldap"]
-        added = dict(item for item in options.items() & _ADDED_DEFAULTS.items() if item[0] not in section.options)
-        if added:
-            listed = ", ".join(f"{name} = {value}" for name, value in sorted(added.items()))
-            yield Note(section.place, f"the export adds Moorage's connection defaults: {listed}")
+    # A file's escapes are resolved when it is read, unlike those in a tool's variables.
+    is_resolved = known in current.domain_files
+    options = domain.options if isinstance(domain.settings, bytes) or is_resolved else domain.settings["ldap"]
+    added = dict(item for item in options.items() & _ADDED_DEFAULTS.items() if item[0] not in section.options)
+    if added:
+        listed = ", ".join(f"{name} = {value}" for name, value in sorted(added.items()))
+        yield Note(section.place, f"the export adds Moorage's connection defaults: {listed}")
 
-        declared = {name: value for name, value in options.items() if name not in added}
-        changes = _changes_by_reason(section.options, declared)
-        if section.driver not in LDAP_DRIVERS:
-            changes.setdefault(Reason.DOMAIN_ACCESS_CHANGED, []).append("[identity] driver")
+    declared = {name: value for name, value in options.items() if name not in added}
+    unknown = {name: value.text() for name, value in section.options.items() if value.is_unresolved()}
+    if current.tool == "kolla-ansible":  # its layouts keep these templates
+        declared |= {name: unknown.pop(name) for name in identity_parts.BIND_OPTIONS if name in unknown}
 
-        for reason, names in changes.items():
-            yield Conflict(
-                reason,
-                section.place,
-                f"the export changes these options of the domain {domain.name}: {', '.join(names)}; to keep them, start"
-                " from `moorage keystone import`",
-            )
+    changes = _changes_by_reason(section.options, declared)
+    if section.driver not in LDAP_DRIVERS:
+        changes.setdefault(Reason.DOMAIN_ACCESS_CHANGED, []).append("[identity] driver")
+
+    fix = "to keep them, start from `moorage keystone import`"
+    if unknown:
+        fix += f". To compare the templates in {', '.join(unknown)}, give --current a host's {domain.file_name} too"
+    for reason, names in changes.items():
+        why = f"the export changes these options of the domain {domain.name}: {', '.join(names)}; {fix}"
+        yield Conflict(reason, section.place, why)
 
 
 def _changes_by_reason(current: Mapping[str, Value], exported: Mapping[str, str]) -> dict[Reason, list[str]]:
@@ -111,7 +114,7 @@ def _equal(value: Value, exported: str) -> bool:
     return text in (exported, encode(exported))
 
 
-def _ignored_domain_files(identity: Identity, current: Deployment) -> Iterator[Conflict]:
+def ignored_domain_files(identity: Identity, current: Deployment) -> Iterator[Conflict]:
     from_database = current.option("identity", "domain_configurations_from_database")
     if identity_parts.domain_files(identity) and from_database.is_true():
         why = "Keystone reads domains from its database and would ignore the files; set spec.domainConfig to API"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
-from moorage.keystone.export import Identity
+from moorage.keystone.export import Domain, Identity
 from moorage.keystone.external.web_server import APACHE_FILE, INDEX_FILE, KEYSTONE_FILE, WebFile, WebServer
 
 from .current.deployment import Deployment
@@ -16,6 +16,7 @@ from .model import File, Step
 DOMAINS_DIR: Final = "/etc/keystone/domains"
 INCLUDE: Final = f"Include {HOST_DIRECTORY}/{APACHE_FILE}"
 """The directive that enables the federation files."""
+BIND_OPTIONS: Final = ("user", "password")
 DOMAIN_DRIVERS: Final = {"identity": {"domain_specific_drivers_enabled": "true"}}
 
 
@@ -44,12 +45,13 @@ def web_files(federation: WebServer) -> dict[str, WebFile]:
 def identity_steps(identity: Identity, current: Deployment) -> Iterator[Step]:
     """The steps that no layout's files can replace."""
     spec = identity.keystone.spec
-    if verified := [domain.name for domain in identity.domains if domain.uses_tls]:
+    if verified := [domain.name for domain in identity.domains if needs_trust(domain, current)]:
         yield Step(f"Make sure that {spec.ldap_ca_file}, as Keystone sees it, has the CA of: {', '.join(verified)}.")
     if with_roles := ", ".join(domain.name for domain in identity.domains if domain.has_roles):
         yield Step(
             "These files assign no roles. Apply the manifests, or use `openstack role add` for the spec.groups of:"
-            f" {with_roles}."
+            f" {with_roles}.",
+            after_deployment=True,
         )
     if identity.federation is None:
         return
@@ -60,7 +62,23 @@ def identity_steps(identity: Identity, current: Deployment) -> Iterator[Step]:
         yield Step(f"Append to [auth] methods in keystone.conf, unless they are there: {', '.join(missing)}.")
     if not current.option("federation", "trusted_dashboard").is_set:
         yield Step("List each dashboard's /auth/websso/ URL in [federation] trusted_dashboard.")
-    yield Step("Apply the manifests, so that the operator creates the identity providers, mappings and protocols.")
+    yield Step(
+        "Apply the manifests once the files are in effect, even if you did before. Until then, a new provider refuses"
+        " logins.",
+        after_deployment=True,
+    )
+
+
+def is_included(current: Deployment) -> bool:
+    """Whether Apache already reads the federation files of an export."""
+    return any(INCLUDE in source.text for source in current.sources)
+
+
+def needs_trust(domain: Domain, current: Deployment) -> bool:
+    """Whether the domain uses TLS, and no current one has the same servers and CA bundle."""
+    names = ("url", "use_tls", "tls_cacertfile")
+    known = ([current.domain_option(other, name).data for name in names] for other in current.domains)
+    return domain.uses_tls and [domain.options.get(name) for name in names] not in known
 
 
 def create_domains(identity: Identity, current: Deployment) -> Iterator[Step]:

@@ -11,7 +11,7 @@ from moorage.render.ini import render_ini
 
 from . import conflicts, horizon_parts, identity_parts, kolla_cinder, volume_parts
 from .current.deployment import Deployment
-from .kolla_files import CONFIG, copied, jinja_literal, merged, require_release
+from .kolla_files import CONFIG, domain_template, jinja_literal, merged, plain_password, require_release
 from .manifests import to_yaml
 from .model import Cloud, Conflict, File, Output, Step
 from .reasons import Reason
@@ -31,6 +31,11 @@ _LOAD_LUA: Final = """\
     </IfFile>
 </IfModule>
 """
+_APACHE_USER: Final = "Apache's user in keystone_httpd (UID 33 in Debian and Ubuntu images, 48 in Rocky Linux's)"
+_RESTART_APACHE: Final = (
+    "A reconfigure does not notice changed files in moorage-federation. If you replaced any, restart keystone_httpd:"
+    " `ansible keystone -i INVENTORY -b -f 1 -a 'systemctl restart kolla-keystone_httpd-container'`."
+)
 _MERGE_GLOBALS: Final = "Merge into globals.yml. Append to each list: this file alone would replace its entries."
 
 
@@ -45,26 +50,31 @@ def layout(cloud: Cloud) -> Output:
     if cloud.volumes:
         yield from kolla_cinder.layout(cloud.volumes, cloud.current)
         tags += ["cinder", "nova"]
-    if cloud.logins:
+    if cloud.logins and (not cloud.identity or _may_have_horizon(cloud.current)):
         yield from _horizon(cloud.logins)
         tags.append("horizon")
 
     if variables:
         yield File("add-to-globals.yml", to_yaml(_MERGE_GLOBALS, variables), _MERGE_GLOBALS)
     yield Step(f"Run `kolla-ansible reconfigure --tags {','.join(tags)}`.")
+    is_first = cloud.current.kolla and not identity_parts.is_included(cloud.current)
+    if cloud.identity and cloud.identity.federation and not is_first:
+        yield Step(_RESTART_APACHE)
     yield from volume_parts.volume_steps(cloud.volumes)
 
 
 def _keystone(identity: Identity, current: Deployment) -> Output:
     yield from conflicts.other_domain_folder(identity, current)
-    for name, content in identity_parts.domain_files(identity).items():
-        yield copied(f"keystone/domains/{name}", content.decode(), secret=True)
+    for domain in identity.domains if identity_parts.domain_files(identity) else ():
+        name = f"keystone/domains/{domain.file_name}"
+        yield File(f"config/{name}", domain_template(domain, current), f"Copy to {CONFIG}/{name}.", secret=True)
+        yield from plain_password(domain, current)
     yield from identity_parts.domain_requests(identity)
 
     if identity.federation:
         yield from _federation_conditions(identity, current)
         for file in identity_parts.web_files(identity.federation).values():
-            readers = "only by Apache's user in keystone_httpd" if file.private else "by all users"
+            readers = f"only by {_APACHE_USER}" if file.private else "by all users"
             instruction = f"Install as {_FEDERATION_ON_HOSTS}/{file.path} on each Keystone host, readable {readers}."
             yield File(f"moorage-federation/{file.path}", file.content, instruction, file.private)
         yield _virtual_host(current)
@@ -87,7 +97,8 @@ def _federation_conditions(identity: Identity, current: Deployment) -> Output:
             why = "kolla-ansible would delete Moorage's identity providers or mappings; set this to false"
             yield Conflict(Reason.SETTING_INCOMPATIBLE, switch.place, why)
     yield from require_release(current, "2025.2", "federation")
-    yield Step(f"Federation needs kolla-ansible 21 (2025.2) or later. Keep {' and '.join(switches)} false.")
+    if not identity_parts.is_included(current):
+        yield Step(f"Federation needs kolla-ansible 21 (2025.2) or later. Keep {' and '.join(switches)} false.")
 
 
 def _virtual_host(current: Deployment) -> File | Step:
@@ -113,6 +124,11 @@ def _federation_variables(current: Deployment) -> JsonObject:
     if current.variable("keystone_httpd_extra_volumes").is_set:
         variables["keystone_httpd_extra_volumes"] = volumes
     return variables
+
+
+def _may_have_horizon(current: Deployment) -> bool:
+    switch = current.setting("enable_horizon")
+    return not switch.is_set or switch.is_unresolved() or switch.is_true()
 
 
 def _horizon(logins: Logins) -> Output:

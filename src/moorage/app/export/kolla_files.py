@@ -5,7 +5,12 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from moorage.keystone.export import Domain
+from moorage.runtime.manifests.files import Note
+
 from .current.deployment import Deployment
+from .current.kolla import secret_template
+from .identity_parts import BIND_OPTIONS
 from .manifests import JINJA_OPENING
 from .model import Conflict, File, Output
 from .reasons import Reason
@@ -28,6 +33,28 @@ def merged(name: str, template: bytes, current: Deployment) -> File:
 def jinja_literal(text: str) -> bytes:
     """Return a template that renders as `text`. A raw block would end at an `endraw` in a password."""
     return JINJA_OPENING.sub("{{ '{' }}", text).encode()
+
+
+def domain_template(domain: Domain, current: Deployment) -> bytes:
+    """Return the domain's file, with variables for the credentials that have one."""
+    assert isinstance(domain.settings, bytes)
+    lines = []
+    for line in jinja_literal(domain.settings.decode()).decode().split("\n"):
+        name = line.partition(" = ")[0]
+        template = reference(domain, name, current) if name in BIND_OPTIONS else None
+        lines.append(f"{name} = {template}" if template else line)
+
+    return "\n".join(lines).encode()
+
+
+def reference(domain: Domain, option: str, current: Deployment) -> str | None:
+    return secret_template(current, domain.options[option], current.domain_option(domain.name, option))
+
+
+def plain_password(domain: Domain, current: Deployment) -> Output:
+    if current.kolla and not reference(domain, "password", current):
+        fix = "to keep it out, store it in exactly one variable of passwords.yml, and export again"
+        yield Note(domain.file_name, f"has the bind password in plain text; {fix}")
 
 
 def require_release(current: Deployment, oldest: str, feature: str) -> Output:

@@ -10,7 +10,7 @@ from moorage.cinder.export import CephFiles, VolumeBackend
 from moorage.keystone.backend.sign_on.sidecar import REDIRECT_PATH, global_websso_path
 from moorage.keystone.export import Identity
 
-from . import oidc_conflicts
+from . import conflicts, identity_parts, oidc_conflicts
 from .current.deployment import Deployment
 from .model import Cloud, Step
 
@@ -34,10 +34,18 @@ def steps(cloud: Cloud, layout: str) -> Iterator[Step]:
 
 
 def _identity(identity: Identity, current: Deployment, layout: str) -> Iterator[Step]:
-    if names := ", ".join(domain.name for domain in identity.domains):
+    is_known = current.kolla is not None and not current.unread
+    changed = (domain for domain in identity.domains if not is_known or any(conflicts.replaced_domain(domain, current)))
+    if names := ", ".join(domain.name for domain in changed):
         yield Step(f"Back up any current LDAP settings of these domains, because the export replaces them: {names}.")
-    if identity.has_oidc:
+
+    if identity.has_oidc and is_known and not current.oidc:
+        yield Step(f"Register the redirect URI {identity.keystone.public_base}{REDIRECT_PATH} at each new provider.")
+    elif identity.has_oidc:
         yield from _oidc(identity, current, layout)
+    if is_known and identity_parts.is_included(current):
+        return
+
     for login in identity.existing_logins:
         is_compared = current.option(login.protocol, "remote_id_attribute").text() in login.variables
         places = "on its protocol" if is_compared else "on its protocol or in keystone.conf"
@@ -56,7 +64,10 @@ def _identity(identity: Identity, current: Deployment, layout: str) -> Iterator[
 
 def _oidc(identity: Identity, current: Deployment, layout: str) -> Iterator[Step]:
     if oidc_conflicts.is_fully_declared(identity, current):
-        removal = f"Remove the OIDC settings and their <Location> blocks from {', '.join(current.oidc)}."
+        # kolla-ansible generates the files in keystone-httpd.
+        places = ", ".join(place for place in current.oidc if not place.endswith("keystone-httpd/httpd-keystone.conf"))
+        places = places or _OIDC_SETTINGS["kolla-ansible"]
+        removal = f"Remove the OIDC settings and their <Location> blocks from {places}."
     else:
         removal = (
             f"If the cloud already has OIDC providers in {_OIDC_SETTINGS[layout]}, declare them as backends and remove"

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from moorage.app.lint import admit_files
-from moorage.app.output_folder import replace_files
+from moorage.app.output_folder import recorded_digests, replace_files
 from moorage.app.projected import documents
 from moorage.app.saved_documents import saved_documents
 from moorage.cinder.export import VolumeBackend, volume_backends
@@ -27,7 +27,7 @@ from moorage.openstack.offline import References, Skipped, namespaced_key
 from moorage.runtime.manifests.files import Note
 from moorage.runtime.manifests.offline import Finding
 
-from . import conflicts, kolla_ansible, openstack_ansible, openstack_helm, plain, precautions, rhoso
+from . import conflicts, kolla_ansible, openstack_ansible, openstack_helm, plain, precautions, removed_domains, rhoso
 from .current.deployment import Deployment
 from .current.read import read_deployment
 from .kolla_native import layout as kolla_native
@@ -86,10 +86,12 @@ def export_files(
         _kolla_deployment(out, current) if in_place else read_deployment(current, layout, out),
     )
 
+    removals = list(removed_domains.steps(cloud, layout, out, recorded_digests(out / _RECORD)))
     if in_place:
         output = list(kolla_native.layout(cloud, Folder.read(out)))
     else:
-        output = [*conflicts.find(cloud), *precautions.steps(cloud, layout), *LAYOUTS[layout](cloud)]
+        output = [*conflicts.find(cloud), *precautions.steps(cloud, layout), *LAYOUTS[layout](cloud), *removals]
+        output.sort(key=lambda item: isinstance(item, Step) and item.after_deployment)
         output += _other_writer(cloud.identity)
 
     refused = [*_invalid(found.findings), *(item for item in (*parts, *output) if isinstance(item, Skipped))]
@@ -107,6 +109,7 @@ def export_files(
         return ExportSummary((), (), refused, warnings, notes, conflicting)
     if not parts and not cloud.logins and not (in_place and (out / RECORD).exists()):
         fix = "Include a CinderBackend, or one Keystone or ExternalKeystone and the backends whose keystoneRef names it"
+        fix = " ".join([*(step.instruction for step in removals), fix])
         raise InputError(", ".join(paths), "has nothing to export", ". ".join(map(str, left_out)) or fix)
 
     if cloud.identity and cloud.identity.fallback_used and not in_place:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from moorage.app.export.current.deployment import Deployment
+from moorage.app.export.current.values import Rendered
 from moorage.app.keystone.import_backends import admission_findings, files_of, to_fill_in
-from moorage.app.keystone.import_sources import settings_in
+from moorage.app.keystone.import_sources import file_reader, settings_in
 from moorage.core.errors import InputError
 from moorage.core.meta import Key
 from moorage.core.unfilled import unfilled
@@ -26,9 +28,11 @@ class Manifests(NamedTuple):
     notes: list[str]
 
 
-def build_manifests(api: Api, snapshot: Snapshot, key: Key, current: Deployment) -> Manifests:
+def build_manifests(
+    api: Api, snapshot: Snapshot, key: Key, current: Deployment, deployed_by: str | None = None
+) -> Manifests:
     notes: list[str] = []
-    host = _host_files(current, snapshot, notes)
+    host = replace(_host_files(current, snapshot, notes), deployed_by=deployed_by)
     found = backends.convert(snapshot, key, host)
     found.skipped |= _refusals(found.converted)
     results = {label: result for label, result in found.converted.items() if label not in found.skipped}
@@ -51,7 +55,8 @@ def build_manifests(api: Api, snapshot: Snapshot, key: Key, current: Deployment)
         for kind, lines in (("note", result.notes), ("not imported", result.left_out), ("fill in", to_fill_in(result))):
             notes += [f"{label}: {kind}: {line}" for line in lines]
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": key.namespace}}
-    files = {f"{key.name}.secrets.yaml": dump_all(secrets), f"{key.name}.yaml": dump_all([namespace, keystone])}
+    files = {f"{key.name}.secrets.yaml": dump_all(secrets)} if secrets else {}
+    files[f"{key.name}.yaml"] = dump_all([namespace, keystone])
     return Manifests(files | files_of(results), notes)
 
 
@@ -68,7 +73,7 @@ def _host_files(current: Deployment, snapshot: Snapshot, notes: list[str]) -> Ho
     """Keystone reads either its database or the domain files. Without keystone.conf, a stored configuration decides."""
     switch = current.option("identity", "domain_configurations_from_database")
     is_known = switch.is_set or current.option("identity", "domain_specific_drivers_enabled").is_set
-    uses_database = switch.is_true() if is_known else bool(snapshot.configs)
+    uses_database = switch.is_true() if is_known or current.kolla else bool(snapshot.configs)
 
     if uses_database:
         why = "domainConfig is API; if Keystone reads this file, give --current its keystone.conf"
@@ -82,12 +87,17 @@ def _host_files(current: Deployment, snapshot: Snapshot, notes: list[str]) -> Ho
     domains = {}
     for name, source in current.domain_files.items():
         try:
-            domains[name] = DomainFile(source.label, settings_in(source) or {}, source.read_beside)
+            is_literal = isinstance(source.text, Rendered)
+            domains[name] = DomainFile(
+                source.label, settings_in(source) or {}, file_reader(source, current), is_literal
+            )
         except InputError as error:
             notes.append(f"{error.what}: skipped: {error.why}")
 
     # An assumed default has a file but no line. Declaring it could remove the methods of a file that was not given.
     is_assumed = any(current.option("auth", "methods").place == source.label for source in current.sources)
+    if current.kolla:
+        is_assumed = any(not note.file.endswith("passwords.yml") for note in current.unread)
     methods = [] if is_assumed else current.auth_methods()
     return HostFiles(uses_database, domains, current.oidc_config, methods, text_of)
 

@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.app.export.current.deployment import Deployment, Source
-from moorage.app.keystone.import_sources import read_sources, settings_in
+from moorage.app.export.current.kolla import rendered
+from moorage.app.export.current.values import Rendered
+from moorage.app.keystone.import_sources import file_reader, read_sources, settings_in
 from moorage.app.keystone.mapping import mapping_in
 from moorage.app.lint import lint_manifests
 from moorage.core import names
@@ -43,6 +45,8 @@ def import_files(files: Sequence[str], options: ImportOptions, notes: list[str] 
     notes = [] if notes is None else notes
     check_names({"--keystone": options.keystone, "--namespace": options.namespace, "--name": options.name})
     sources = [source for file in files for source in read_sources(file, notes)]
+    if kolla := options.current.kolla:
+        sources = [rendered(kolla, item) if item.domain and not options.is_literal else item for item in sources]
     sources = sources or list(options.current.domain_files.values())
     if not sources:
         raise InputError("FILES", "none is given, and --current has no domain file", "Name a domain file or a mapping")
@@ -109,7 +113,8 @@ def _import_domain(source: Source, settings: Settings, options: ImportOptions) -
         why = "the file is not named keystone.DOMAIN.conf or keystone.DOMAIN.json"
         raise InputError(source.label, why, "Name the domain with --domain")
     result = _start(options, domain, domain)
-    ldap.convert(source.label, settings, result, source.read_beside, is_literal=options.is_literal)
+    is_literal = options.is_literal or isinstance(source.text, Rendered)
+    ldap.convert(source.label, settings, result, file_reader(source, options.current), is_literal=is_literal)
     return result
 
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from moorage.app.export.current import files
-from moorage.app.export.current.deployment import DOMAIN_FILE, Source
+from moorage.app.export.current import files, kolla
+from moorage.app.export.current.deployment import DOMAIN_FILE, Deployment, Source
 from moorage.app.export.current.values import Value
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
@@ -37,6 +38,11 @@ def read_sources(file: str, notes: list[str]) -> list[Source]:
     if not found:
         raise InputError(file, _NO_DOMAIN_FILE, "Name Keystone's domain_config_dir, or the files themselves")
     return found
+
+
+def file_reader(source: Source, current: Deployment) -> Callable[[str], str]:
+    """Return a function that reads the files that `source` names."""
+    return partial(kolla.container_file, current) if source.template else source.read_beside
 
 
 def settings_in(source: Source) -> conf_file.Settings | None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.holds.identity_gate import accepted_backend
+from moorage.keystone.backend.ldap.external import connection_defaults
 from moorage.keystone.backend.ldap.variant import conf_key, validated_section
 from moorage.keystone.backend.previous import client_secret_of
 from moorage.keystone.backend.provider.served import is_published, published_files
@@ -20,6 +21,7 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.render.ini import read_ini
 
+from . import other_writers
 from .resources import Resources
 
 if TYPE_CHECKING:
@@ -34,12 +36,15 @@ def with_installed_files(resources: Resources, current: Deployment) -> Resources
     """Add the domain files of `--current`. An encrypted file has no options, and a templated credential is unknown."""
     installed = {}
     for domain, section in current.domains.items():
-        if section.options:
+        if section.options and domain in current.domain_files:
             unknown = {name for name in CREDENTIALS & section.options.keys() if section.options[name].is_unresolved()}
             options = {"user": "", "password": ""} | {name: value.data for name, value in section.options.items()}
+            if current.kolla:  # an export leaves the operator's file alone if it lacks only these
+                options = connection_defaults(str(options.get("page_size", ""))) | options
             installed[domain.lower()] = {name: value for name, value in options.items() if name not in unknown}
 
-    return replace(resources, installed=installed, unread=sorted(current.unread))
+    warnings = [*resources.warnings, *other_writers.warnings(resources, current)]
+    return replace(resources, installed=installed, warnings=warnings, unread=sorted(current.unread))
 
 
 def recorded_settings(

@@ -50,7 +50,7 @@ _TIMEOUT: Final = 120
     "--current",
     multiple=True,
     type=click.Path(path_type=Path),
-    help="A file or folder with the deployed keystone.conf and domain files, or with Apache's for --out. Repeatable.",
+    help="/etc/kolla, or a file or folder with the deployed keystone.conf, domain files or Apache's. Repeatable.",
 )
 @click.option(
     "--keystone-version", metavar="VERSION", help="Check advisories against this output of `keystone-manage --version`."
@@ -58,6 +58,11 @@ _TIMEOUT: Final = 120
 @click.option("--out", type=click.Path(), metavar="FOLDER", help="Write manifests for what was found to this folder.")
 @click.option("--keystone", default="keystone", help="Name of the ExternalKeystone in those manifests.")
 @click.option("--namespace", "-n", default="openstack", help="Namespace of those manifests.")
+@click.option(
+    "--deployed-by",
+    type=click.Choice(["kolla-ansible"]),
+    help="The tool that keeps writing the OIDC providers of those manifests. Give --current its folder.",
+)
 @click.option("--quiet", "-q", is_flag=True, help="Do not show progress on standard error.")
 @output_option
 def command(
@@ -73,6 +78,7 @@ def command(
     domain_files: tuple[str, ...] = (),
     current: tuple[Path, ...] = (),
     keystone_version: str | None = None,
+    deployed_by: str | None = None,
 ) -> None:
     """Find dangerous, broken and stale settings in any Keystone.
 
@@ -121,7 +127,7 @@ def command(
     # JSON is ASCII, so that a name from the cloud cannot control the terminal.
     click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
     if out is not None:
-        _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out))
+        _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out), deployed_by)
     if failure:
         raise failure
     raise click.exceptions.Exit(int(report.reaches(fail_on)))
@@ -140,11 +146,13 @@ def _check_headers(api: Api, snapshot: Snapshot, progress: Callable[[str], None]
     return None
 
 
-def _write_manifests(api: Api, snapshot: Snapshot, key: Key, current: Deployment, folder: Path) -> None:
+def _write_manifests(
+    api: Api, snapshot: Snapshot, key: Key, current: Deployment, folder: Path, deployed_by: str | None
+) -> None:
     from moorage.app.keystone.audit_manifests import build_manifests
     from moorage.app.new_files import create_files
 
-    files, notes = build_manifests(api, snapshot, key, current)
+    files, notes = build_manifests(api, snapshot, key, current, deployed_by)
     for line in (*(f"wrote {path}" for path in create_files(folder, files)), *notes):
         _note(line)
 

@@ -75,7 +75,7 @@ def _directory(config: JsonObject, label: str, result: Imported) -> None:
 
 
 def _domain_file(file: DomainFile, label: str, result: Imported) -> None:
-    ldap.convert(label, file.settings, result, file.read_beside, is_literal=False)
+    ldap.convert(label, file.settings, result, file.read_beside, is_literal=file.is_literal)
 
 
 def _refuse_file(name: str) -> str:
@@ -105,4 +105,7 @@ def _provider(snapshot: Snapshot, files: HostFiles, provider: JsonObject, label:
     federation.convert(label, mapping["rules"], facts, result, version=mapping.get("schema_version") or "")
     result.spec[result.spec["type"].lower()] |= {"identityProviderName": provider["id"], "protocolID": protocol["id"]}
     oidc.fill_in(result, files.oidc, files.read_file)
-    result.notes.append(f'to let the backend take over the existing provider, annotate it with {ADOPT}="true"')
+    if files.deployed_by and "oidc" in result.spec:
+        oidc.prefer_discovery(result, files.oidc)
+    else:
+        result.notes.append(f'to let the backend take over the existing provider, annotate it with {ADOPT}="true"')

@@ -22,10 +22,15 @@ def build(
     """Return the resource and its Secrets. `ca_bundle` is None if the system's CAs suffice."""
     holder = Imported(key, key.name, "")
     spec: JsonObject = {"authURL": snapshot.url if _is_protected(snapshot.url) else placeholder("an https URL")}
-    if ca_bundle is not None:
+    if ca_bundle is not None and not host.deployed_by:
         bundle = ca_bundle or placeholder("the PEM certificates of Keystone's CAs")
         spec["caBundleSecretRef"] = holder.add_secret("api-ca", {"ca.crt": bundle})
     spec["adminCredential"] = _admin_credential(api, holder)
+    if host.deployed_by:
+        holder.secrets.clear()  # without a cluster, clouds.yaml supplies the credential and the CA
+        spec["deployedBy"] = host.deployed_by
+        for url in api.access.service_catalog.get_urls(service_type="identity", interface="public")[:1]:
+            spec["publicEndpoint"] = url
     if host.auth_methods:
         spec["authMethods"] = list(host.auth_methods)
 

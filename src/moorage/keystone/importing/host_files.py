@@ -15,6 +15,7 @@ class DomainFile(NamedTuple):
     label: str
     settings: Settings
     read_beside: ReadFile
+    is_literal: bool = False
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -25,3 +26,4 @@ class HostFiles:
     oidc: OidcConfig
     auth_methods: Sequence[str]
     read_file: ReadFile
+    deployed_by: str | None = None

@@ -51,6 +51,17 @@ def fill_in(result: Imported, config: OidcConfig, read_file: ReadFile) -> None:
     conversion.report_losses()
 
 
+def prefer_discovery(result: Imported, config: OidcConfig) -> None:
+    """Leave out endpoints that come from a saved discovery document. A file written by hand lacks its other members."""
+    block = result.spec["oidc"]
+    saved = config.metadata.get(block["issuer"])
+    if saved is None or not saved.provider.keys() >= {"response_types_supported", "subject_types_supported"}:
+        return
+
+    if all(url in saved.provider.values() for url in block.get("endpoints", {}).values()):
+        block.pop("endpoints", None)
+
+
 class _Conversion:
     """Records the directives that the backend reproduces, so that all others can be reported."""
 

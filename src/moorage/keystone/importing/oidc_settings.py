@@ -70,7 +70,7 @@ _NO_EFFECT_ON_LOGINS: Final = re.compile(
     r"|(Mem|Redis)?Cache\w+|Cookie\w*|Session\w+|State\w+|HTTPTimeout\w+|Metrics\w+|\w+Interval)"
 )
 """Sessions, caches and the like, for which an export has its own working values. Any other directive may matter."""
-_SYSTEM_CAS: Final = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt")
+SYSTEM_CAS: Final = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt")
 _BEARER_TYPES: Final = frozenset({"oauth20", "auth-openidc"})
 _AUTH_TYPES: Final = _BEARER_TYPES | {"openid-connect"}
 _LOGIN_PATH: Final = re.compile(r"/identity_providers/([\w-]+(?:\.[\w-]+)*)/")
@@ -136,7 +136,7 @@ class ProviderSettings:
     def ca_file(self) -> str:
         """The path of a private CA bundle, or ""."""
         path = self.get("OIDCCABundlePath")
-        return "" if path in _SYSTEM_CAS else path
+        return "" if path in SYSTEM_CAS else path
 
 
 @dataclass(slots=True, repr=False)

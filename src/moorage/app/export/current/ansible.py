@@ -46,6 +46,10 @@ def _kolla_keystone(deployment: Deployment, file: str) -> None:
     methods = "password,token,openid,application_credential" if federated else ",".join(DEFAULT_METHODS)
     deployment.add_default("auth", "methods", methods, file)
 
+    dashboards = deployment.variable("keystone_trusted_dashboards")
+    if dashboards.data or (not dashboards.is_set and deployment.setting("enable_horizon").is_true()):
+        deployment.add_default("federation", "trusted_dashboard", "", file)
+
     if (attribute := deployment.variable("keystone_remote_id_attribute_oidc")).is_set:
         deployment.add_default("openid", "remote_id_attribute", attribute.text(), attribute.place)
 

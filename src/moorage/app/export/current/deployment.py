@@ -102,12 +102,21 @@ class Deployment:
     oidc_config: OidcConfig = field(default_factory=OidcConfig)
     oidc_issuers: dict[str, str] = field(default_factory=dict)
     """The issuer of each entry of `oidc` that is a provider in a tool's variables."""
+    tool: str = "plain"
     kolla: Kolla | None = None
     unread: set[Note] = field(default_factory=set)
     """The part of `unchecked` that hides whole files or lists. Every command reports it."""
 
     def option(self, section: str, name: str) -> Value:
         return self.sections.get(section, {}).get(name, Value())
+
+    def domain_named(self, name: str) -> str:
+        """Return the deployment's spelling, if it has one. MySQL ignores the case of names."""
+        return next((known for known in self.domains if known.lower() == name.lower()), name)
+
+    def domain_option(self, domain: str, name: str) -> Value:
+        section = self.domains.get(self.domain_named(domain))
+        return section.options.get(name, Value()) if section else Value()
 
     def auth_methods(self) -> list[str]:
         """Return no method if they are unknown."""

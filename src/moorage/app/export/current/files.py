@@ -6,6 +6,8 @@ import base64
 import os
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path, PurePath
 from typing import Final, NoReturn
 
@@ -116,8 +118,10 @@ def yaml_documents(deployment: Deployment, source: Source, *, ansible: bool) -> 
     if _text_size(documents) > 4 * MAX_CHARACTERS:
         raise InputError(source.label, "is too large once its aliases are expanded", _FIX)
     if ansible and "!unsafe" in source.text:
-        scalars = (event for event in yaml.parse(source.text, yaml.SafeLoader) if isinstance(event, yaml.ScalarEvent))
-        documents = [_mark_unsafe(documents[0], {event.value for event in scalars if event.tag == "!unsafe"})]
+        with suppress(yaml.YAMLError):
+            events = yaml.parse(source.text, yaml.SafeLoader)
+            texts = {event.value for event in events if isinstance(event, yaml.ScalarEvent) and event.tag == "!unsafe"}
+            documents = [_mark_unsafe(documents[0], texts)]
     return [Value(document, source.label, unchecked=deployment.unchecked) for document in documents]
 
 
@@ -145,7 +149,12 @@ def add_conf(deployment: Deployment, source: Source, *, named: bool = False) -> 
         deployment.domain_files[source.domain] = source
         sections = _sections(deployment, source)
         driver = sections.get("identity", {}).get("driver", Value()).text("sql")
-        deployment.domains[source.domain] = Section(source.label, sections.get("ldap", {}), driver)
+        options = sections.get("ldap", {})
+        for name, value in options.items():  # a rendered copy must not hide the template
+            earlier = deployment.domain_option(source.domain, name)
+            if earlier.is_reference and earlier.data in (value.data, earlier.template):
+                options[name] = replace(value, template=earlier.template)
+        deployment.domains[source.domain] = Section(source.label, options, driver)
     elif _APACHE.search(source.text):
         add_apache(deployment, source)
     elif any(map(source.path.match, _SERVICE_FILES)) or (named and not monitors(source)):

@@ -11,13 +11,14 @@ from pathlib import Path
 from typing import Final
 
 from moorage.core.errors import InputError
+from moorage.keystone.importing.oidc_settings import SYSTEM_CAS
 from moorage.render.ini import encode
-from moorage.runtime.manifests.files import Note
+from moorage.runtime.manifests.files import Note, text_of
 
 from . import files
 from .deployment import Deployment, Kolla, Source
 from .references import ESCAPE_DOLLARS, Variables
-from .values import UNRESOLVED, Rendered, Value
+from .values import Rendered, Value
 
 _DEFAULTS: Final = {
     "node_config": "{{ CONFIG_DIR }}",
@@ -102,6 +103,18 @@ def deployed_file(kolla: Kolla, name: str) -> Source | None:
     return None
 
 
+def container_file(deployment: Deployment, name: str) -> str:
+    """Return a CA bundle as Keystone's container has it, or raise InputError."""
+    if name not in SYSTEM_CAS:
+        custom = deployment.setting("node_custom_config").text()
+        return text_of(name.replace("/etc/keystone/domains/", f"{custom}/keystone/domains/"))
+
+    paths = list(filter(os.path.exists, SYSTEM_CAS))[:1]
+    if deployment.variable("kolla_copy_ca_into_containers").is_true():
+        paths += sorted(map(str, Path(deployment.setting("kolla_certificates_dir").text()).glob("ca/*.crt")))
+    return "\n".join(map(text_of, paths))
+
+
 def rendered(kolla: Kolla, source: Source, deployed_in: str = "") -> Source:
     """Resolve a template. The deployed file may be older, so it supplies only what the variables cannot."""
     text = kolla.variables.render(source.text)
@@ -130,9 +143,8 @@ def secret_template(deployment: Deployment, secret: str, current: Value | None, 
 
     `current` is the value in the present file. Its template stays, unless it is known to give another secret.
     """
-    own = current.template if current and (str(current.data) == secret or current.is_unresolved()) else None
-    if isinstance(own, str) and UNRESOLVED.search(own.replace("{{ '{' }}", "_")):
-        return own
+    if current and current.is_reference and (current.data == secret or current.is_unresolved()):
+        return str(current.template)
 
     passwords = deployment.kolla.passwords if deployment.kolla else {}
     names = [name for name, value in passwords.items() if value.data == secret and name.isidentifier()]

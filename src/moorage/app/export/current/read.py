@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -52,7 +53,7 @@ def read_deployment(paths: Sequence[Path], layout: str = "plain", out: Path | No
     if not paths:
         return deployment
 
-    name = _tool_name(paths, layout)
+    name = deployment.tool = _tool_name(paths, layout)
     tool = _TOOLS[name]
     found = [file for given in paths for file in _files_in(given, tool, out)]
     main = next((path for path in found if path.name == "globals.yml"), None)
@@ -79,6 +80,16 @@ def read_deployment(paths: Sequence[Path], layout: str = "plain", out: Path | No
     tool.add(deployment, documents)
     oidc_metadata.add(deployment, metadata or oidc_metadata.in_configured_folders(deployment))
     return deployment
+
+
+def read_any_tool(paths: Sequence[Path]) -> Deployment:
+    """Also recognize OpenStack-Ansible's variables, and a file of Helm values."""
+    for path in paths:
+        if path.match("user_*.yml") or os.path.exists(path / "user_variables.yml"):
+            return read_deployment(paths, "openstack-ansible")
+        if path.match("*.y*ml") and os.path.isfile(path) and re.search(r"(?m)^conf:", files.read(path).text):
+            return read_deployment(paths, "openstack-helm")
+    return read_deployment(paths)
 
 
 def _tool_name(paths: Sequence[Path], layout: str) -> str:

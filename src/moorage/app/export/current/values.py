@@ -41,6 +41,11 @@ class Value:
     def is_set(self) -> bool:
         return self.data is not None
 
+    @property
+    def is_reference(self) -> bool:
+        """Whether it is written as a template. An escaped brace does not count."""
+        return isinstance(self.template, str) and bool(UNRESOLVED.search(self.template.replace("{{ '{' }}", "_")))
+
     def get(self, *keys: str) -> Value:
         if not keys:
             return self

@@ -43,8 +43,11 @@ def section(values: Mapping[str, str], keystone: ExternalSpec, *, tls: bool) -> 
     dropped = WRITABLE | {"tls_cacertfile", "tls_cacertdir"}
     kept = {name: value for name, value in values.items() if name not in dropped}
     trust = {"tls_cacertfile": keystone.ldap_ca_file} if tls and keystone.ldap_ca_file else {}
-    paging = PAGING_OPTIONS if values.get("page_size", "").strip(" 0") else {}
-    return TIMEOUT_OPTIONS | paging | kept | trust
+    return connection_defaults(values.get("page_size", "")) | kept | trust
+
+
+def connection_defaults(page_size: str) -> dict[str, str]:
+    return TIMEOUT_OPTIONS | (PAGING_OPTIONS if page_size.strip(" 0") else {})
 
 
 def _process_wide(ldap: Ldap, extra: Mapping[str, str]) -> Iterator[FieldError]:
