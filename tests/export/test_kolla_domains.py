@@ -37,7 +37,7 @@ def test_imported_domain_is_left_alone(kolla, imported):
     result = native(kolla, imported)
 
     assert result.written
-    assert not (result.files or result.notes or result.conflicts)
+    assert [*result.files, *result.notes, *result.conflicts] == []
     assert "corp" not in steps(result)
     assert (kolla / DOMAIN_FILE).read_text() == DOMAIN
 

@@ -2,7 +2,7 @@
 
 import pytest
 from tests.export.deployments import write
-from tests.export.kolla_folder import OVERRIDE, PROVIDER, kolla_folder
+from tests.export.kolla_folder import GLOBALS, OVERRIDE, PROVIDER, kolla_folder
 from tests.export.manifests import cloud, ldap, oidc
 
 from moorage.app.export.current.read import read_any_tool
@@ -10,7 +10,12 @@ from moorage.app.plan.file_settings import with_installed_files
 from moorage.app.plan.resources import Resources, created, terminating
 
 ACME = oidc(identityProviderName="acme")[0]
-EXPORTED = {"globals.d/moorage-keystone.yml": {"moorage_identity_providers": [PROVIDER], **OVERRIDE}}
+EXPORTED = {
+    "globals.d/moorage-keystone.yml": {
+        "moorage_identity_providers": [PROVIDER | {"attribute_mapping": "new"}],
+        **OVERRIDE,
+    }
+}
 
 
 def warnings(current, backend, **spec):
@@ -23,7 +28,8 @@ def warnings(current, backend, **spec):
     [
         ({}, None, ["spec.deployedBy"]),
         ({}, "kolla-ansible", []),
-        (EXPORTED, "kolla-ansible", ["globals.yml: keystone_identity_providers[0] is overridden"]),
+        (EXPORTED, "kolla-ansible", ["globals.yml: keystone_identity_providers is overridden"]),
+        (EXPORTED | {"globals.d/own.yml": GLOBALS}, "kolla-ansible", ["export has no effect"]),
         (EXPORTED | {"globals.yml": ""}, "kolla-ansible", []),
         (EXPORTED | {"globals.yml": ""}, None, ["spec.deployedBy"]),
     ],

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import PurePath
 
 from moorage.app.export.current.deployment import Deployment, Kolla
+from moorage.app.export.current.values import Value
 from moorage.app.export.removed_domains import NO_USERS, kolla_clean_up
 from moorage.keystone.backend.sign_on.sidecar import provider_name
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -15,13 +17,16 @@ from .resources import Resources
 
 
 def warnings(resources: Resources, current: Deployment) -> Iterator[str]:
+    if current.kolla:
+        yield from _overridden(current.kolla)
+
     is_delegated = EXTERNAL.parse(resources.keystone).spec.deployed_by is not None
     for backend in map(BACKEND.parse, resources.backends):
         found = list(_openstack_ansible(backend, current))
         if backend.spec.ldap:
             found += _directory(backend, current, uses_files=resources.uses_files)
-        elif current.kolla:
-            found += _kolla(backend, current.kolla, is_delegated=is_delegated and backend.spec.oidc is not None)
+        elif current.kolla and not (is_delegated and backend.spec.oidc):
+            found += _kolla(backend, current.kolla)
 
         yield from (f"{backend.key}: {warning}" for warning in found)
 
@@ -30,19 +35,28 @@ def _two_writers(place: str, what: str, run: str, fix: str = "Remove that entry"
     return f"{place} also declares {what}, so {run} undoes Moorage's changes and can restore removed access. {fix}"
 
 
-def _kolla(backend: KeystoneIdentityBackend, kolla: Kolla, *, is_delegated: bool) -> Iterator[str]:
+def _kolla(backend: KeystoneIdentityBackend, kolla: Kolla) -> Iterator[str]:
     fix = "Remove that entry"
     if backend.spec.oidc:
         fix = "Set the ExternalKeystone's spec.deployedBy to kolla-ansible, and export with --layout kolla-native"
 
-    for provider in (item for item in kolla.providers if item.name == provider_name(backend)):
-        if provider.in_effect and not is_delegated:
+    for provider in kolla.providers:
+        if provider.in_effect and provider.name == provider_name(backend):
             yield _two_writers(provider.entry.place, "this provider", "`kolla-ansible reconfigure`", fix)
-        elif provider.origin == "keystone" and not provider.in_effect:
-            yield (
-                f"{provider.entry.place} is overridden by the export. Edits there have no effect, and its old rules"
-                " return if the export's file is lost. Remove it, and its entry in keystone_identity_mappings"
-            )
+
+
+def _overridden(kolla: Kolla) -> Iterator[str]:
+    """Name each variable that both the operator and an export set."""
+    for *earlier, last in kolla.definitions.values():
+        for value in earlier:
+            if _is_exported(last) and value.data not in ([], last.data):
+                yield f"{value.place} is overridden by {last.file}, and applies again if that file is lost. Remove it"
+            elif _is_exported(value) and value.data != last.data:
+                yield f"{last.place} overrides {value.file}, so that export has no effect. Remove it"
+
+
+def _is_exported(value: Value) -> bool:
+    return PurePath(value.file).match("globals.d/*moorage-*.yml")
 
 
 def _openstack_ansible(backend: KeystoneIdentityBackend, current: Deployment) -> Iterator[str]:
