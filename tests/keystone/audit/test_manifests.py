@@ -9,6 +9,8 @@ from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
 from tests.real.certificates import Authority
 
+from moorage.app.saved_documents import saved_documents
+
 pytestmark = pytest.mark.integration
 
 
@@ -137,6 +139,7 @@ def test_kolla_inputs_leave_nothing_to_fill_in(fake, run, tmp_path):
     assert not any(text in result.stderr for text in ("fill in", "not imported", "annotate"))
     assert found["keystone"]["authMethods"] == ["password", "token", "openid", "application_credential"]
     assert "endpoints" not in found["acme"]["oidc"]
+    assert list(saved_documents([str(tmp_path / "out")])) == [f"{ISSUER}/.well-known/openid-configuration"]
     assert authority.splitlines()[1] in (tmp_path / "out/corp.secrets.yaml").read_text()
 
 

@@ -78,7 +78,7 @@ def needs_trust(domain: Domain, current: Deployment) -> bool:
     """Whether the domain uses TLS, and no current one has the same servers and CA bundle."""
     names = ("url", "use_tls", "tls_cacertfile")
     known = ([current.domain_option(other, name).data for name in names] for other in current.domains)
-    return domain.uses_tls and [domain.options.get(name) for name in names] not in known
+    return domain.uses_tls and all(values != list(map(domain.options.get, names)) for values in known)
 
 
 def create_domains(identity: Identity, current: Deployment) -> Iterator[Step]:

@@ -10,7 +10,7 @@ from moorage.app.export.current.values import Rendered
 from moorage.app.keystone.import_backends import admission_findings, files_of, to_fill_in
 from moorage.app.keystone.import_sources import file_reader, settings_in
 from moorage.core.errors import InputError
-from moorage.core.meta import Key
+from moorage.core.meta import JsonObject, Key
 from moorage.core.unfilled import unfilled
 from moorage.core.yamlwrite import dump_all
 from moorage.files import MEDIUM_FILE, read_limited
@@ -26,6 +26,7 @@ from moorage.runtime.manifests.files import text_of
 class Manifests(NamedTuple):
     files: dict[str, str]
     notes: list[str]
+    documents: dict[str, JsonObject]
 
 
 def build_manifests(
@@ -57,7 +58,8 @@ def build_manifests(
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": key.namespace}}
     files = {f"{key.name}.secrets.yaml": dump_all(secrets)} if secrets else {}
     files[f"{key.name}.yaml"] = dump_all([namespace, keystone])
-    return Manifests(files | files_of(results), notes)
+    documents = {url: document for result in results.values() for url, document in result.documents.items()}
+    return Manifests(files | files_of(results), notes, documents)
 
 
 def _refusals(results: dict[str, Imported]) -> dict[str, str]:

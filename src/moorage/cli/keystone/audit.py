@@ -151,10 +151,15 @@ def _write_manifests(
 ) -> None:
     from moorage.app.keystone.audit_manifests import build_manifests
     from moorage.app.new_files import create_files
+    from moorage.app.saved_documents import save_document
 
-    files, notes = build_manifests(api, snapshot, key, current, deployed_by)
+    files, notes, documents = build_manifests(api, snapshot, key, current, deployed_by)
     for line in (*(f"wrote {path}" for path in create_files(folder, files)), *notes):
         _note(line)
+
+    for url, document in documents.items():
+        if warning := save_document(folder, url, json.dumps(document).encode()):
+            _note(warning)
 
 
 def _note(line: str) -> None:

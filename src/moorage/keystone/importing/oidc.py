@@ -60,6 +60,7 @@ def prefer_discovery(result: Imported, config: OidcConfig) -> None:
 
     if all(url in saved.provider.values() for url in block.get("endpoints", {}).values()):
         block.pop("endpoints", None)
+        result.documents[f"{block['issuer'].rstrip('/')}/.well-known/openid-configuration"] = saved.provider
 
 
 class _Conversion:

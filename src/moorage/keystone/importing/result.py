@@ -29,6 +29,8 @@ class Imported:
     notes: list[str] = field(default_factory=list)
     ldap_ca_file: str | None = None
     """The CA bundle on the Keystone hosts: "" if it is unknown, and None without TLS."""
+    documents: dict[str, JsonObject] = field(default_factory=dict)
+    """Discovery documents that an export needs, by URL."""
 
     def add_secret(self, suffix: str, values: dict[str, str]) -> JsonObject:
         """Add a Secret, and return a reference to it."""
