@@ -60,6 +60,12 @@ def test_secret_template_gives_the_secret(tmp_path, secret):
     assert secret_template(current, "unknown", password(current)) is None
 
 
+def test_unknown_client_secret_does_not_hide_the_client(tmp_path):
+    current = read(tmp_path, {"passwords.yml": VAULT})
+    assert current.oidc_config.settings(ISSUER, "acme").get("OIDCClientID") == "keystone"
+    assert secret_template(current, "any", client_secret(current, ISSUER)) == "{{ acme_secret | to_json }}"
+
+
 def test_overridden_providers_are_told_apart(tmp_path):
     lists = {"moorage_identity_providers": [PROVIDER], "other_identity_providers": [{"name": "own"}]}
     current = read(tmp_path, {"globals.d/moorage-keystone.yml": lists | OVERRIDE})

@@ -51,6 +51,11 @@ def test_templated_password_is_no_conflict(kolla, imported, is_encrypted):
     assert ("not checked" in result.process.stderr) == ("not checked" in result.process.stdout) == is_encrypted
 
 
+def test_another_custom_config_folder_is_a_conflict(kolla):
+    write(kolla, {"globals.yml": {"node_custom_config": "{{ node_config }}/own"}})
+    assert [item.reason for item in native(kolla, ldap()).conflicts] == ["DomainsIgnored"]
+
+
 def test_plain_password_gets_a_note(kolla):
     assert "passwords.yml" in native(kolla, ldap()).notes[0].message
 

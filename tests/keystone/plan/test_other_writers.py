@@ -2,7 +2,7 @@
 
 import pytest
 from tests.export.deployments import write
-from tests.export.kolla_folder import GLOBALS, OVERRIDE, PROVIDER, kolla_folder
+from tests.export.kolla_folder import DOMAIN, DOMAIN_FILE, GLOBALS, OVERRIDE, PROVIDER, kolla_folder
 from tests.export.manifests import cloud, ldap, oidc
 
 from moorage.app.export.current.read import read_any_tool
@@ -53,6 +53,16 @@ def test_openstack_ansible_provider_and_role(tmp_path):
 
     assert "trusted_idp_list[1] also declares this provider" in provider
     assert "a role of the group staff" in role
+
+
+@pytest.mark.parametrize(
+    "current",
+    [{"user_variables.yml": {"keystone_sp": "{{ own }}"}}, {"globals.yml": "", DOMAIN_FILE: DOMAIN}],
+)
+def test_unresolved_value_is_not_checked(tmp_path, current):
+    write(tmp_path, current)
+    resources = Resources(created(cloud()), [created(ACME)], [], set(), False, [])
+    assert with_installed_files(resources, read_any_tool([tmp_path])).unread
 
 
 def test_helm_domain(tmp_path):

@@ -81,7 +81,7 @@ def _oidc(identity: Identity, current: Deployment, layout: str) -> Iterator[Step
     paths = " or ".join(sorted({global_websso_path(login.oidc.protocol_id) for login in identity.oidc_logins}))
     yield Step(
         f"Without those blocks, the login path {paths} stops working. Point"
-        " dashboards at each provider's own path, as the exported Horizon settings do, and register the redirect"
+        " dashboards at each provider's own path, and register the redirect"
         f" URI {identity.keystone.public_base}{REDIRECT_PATH} at each provider."
     )
 

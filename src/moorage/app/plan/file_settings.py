@@ -20,6 +20,7 @@ from moorage.keystone.backend.variant import Skip
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.render.ini import read_ini
+from moorage.runtime.manifests.files import Note
 
 from . import other_writers
 from .resources import Resources
@@ -44,7 +45,14 @@ def with_installed_files(resources: Resources, current: Deployment) -> Resources
             installed[domain.lower()] = {name: value for name, value in options.items() if name not in unknown}
 
     warnings = [*resources.warnings, *other_writers.warnings(resources, current)]
-    return replace(resources, installed=installed, warnings=warnings, unread=sorted(current.unread))
+    return replace(resources, installed=installed, warnings=warnings, unread=sorted(_not_checked(current)))
+
+
+def _not_checked(current: Deployment) -> set[Note]:
+    if current.kolla:  # its other notes may be about Cinder
+        domains = tuple(source.label for source in current.domain_files.values())
+        return current.unread | {note for note in current.unchecked if note.file.startswith(domains)}
+    return set() if current.tool == "plain" else current.unchecked
 
 
 def recorded_settings(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -37,8 +38,10 @@ def in_configured_folders(deployment: Deployment) -> list[Source]:
 
 
 def document_in(deployment: Deployment, source: Source) -> JsonObject:
+    # One unresolved value must not hide the other members.
+    text = re.sub(r'("client_secret"\s*:\s*)(\{\{[\w\s|]*\}\})', r'\1"\2"', source.text)
     try:
-        document = json.loads(source.text.strip() or "{}")
+        document = json.loads(text.strip() or "{}")
     except (ValueError, RecursionError):
         document = None
 
