@@ -66,3 +66,10 @@ async def test_volume_backend_is_left_to_the_export(site, kolla):
     assert "Cinder" not in await kolla(directory(), *volumes, status=0)
     await site.run("plan", site.folder / "cloud.yaml")
     await kolla(*volumes, status=0)
+
+
+async def test_edited_file_names_the_export(site, kolla):
+    site.use_files()
+    await kolla(directory(), status=0)
+
+    assert "--layout kolla-native" in await kolla(directory(filter="(ou=fewer)"), status=0)

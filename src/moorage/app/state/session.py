@@ -32,6 +32,7 @@ from moorage.keystone.backend.sign_on.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.types.backend import CONFIG_PROJECTED
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.keystone.types.external import KOLLA_STEPS
 from moorage.kube.resources import SECRETS
 from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.spec import Event
@@ -165,6 +166,7 @@ class Session:
         self._finish(journal, backends, result)
         if self.resources.deployed_by:
             result.warnings += filter(None, self._save_documents(journal, backends))
+            result.warnings += _edited_files(plan)
         return result
 
     async def _simulate(self, resources: Resources) -> Report:
@@ -315,6 +317,13 @@ def _confirm_again(confirm: Callable[[], None]) -> None:
         confirm()
     except RefusedError as error:
         raise RefusedError(error.what, "only changes of the earlier plans were made", "Apply again to finish") from None
+
+
+def _edited_files(plan: Report) -> Iterator[str]:
+    """Such a backend is Ready with its old files too."""
+    for change in plan.changes:
+        if change.write.kind in ("domain_file", "web_server_files") and change.action == "update" and not change.held:
+            yield f"{change.backend}: the edit of the {change.title} has no effect until you {KOLLA_STEPS}"
 
 
 def _awaits_deployment(backend: JsonObject) -> bool:
