@@ -309,4 +309,7 @@ def test_export_needs_no_second_download(provider):
     init("externalkeystone", "--deployed-by", "kolla-ansible")
     provider.init()
 
-    assert export_files(["cloud"], Path("out"), "plain", ()).refused == ()
+    Path("kolla").mkdir()
+    Path("kolla/globals.yml").write_text("kolla_base_distro: debian\n")
+
+    assert not export_files(["cloud"], Path("kolla"), "kolla-native", ()).refused

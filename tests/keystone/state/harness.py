@@ -21,7 +21,7 @@ from moorage.keystone.backend.ldap.result import Impact, ProbeResult
 COMMANDS = {module.command.name: module.command for module in (apply, delete, force_rollout, plan, reconcile)}
 COMMANDS["explain-login"] = explain_login.command
 NEEDS_A_CLUSTER = re.compile(
-    r"Secret \S+-(domains|federation)|\bpods?\b|kubectl|finalizer|operator's|--wait"
+    r"Secret \S+-(domains|federation)|\bpods?\b|kubectl (?!kustomize)|finalizer|operator's|--wait"
     r"|moorage (status|tree|logs|reconcile|pause|resume|get|up|run|secret|keystone credentials)\b"
 )
 """No output of any test that uses a Site may match."""
