@@ -1,5 +1,7 @@
 """The advice of commands that have no cluster. The harness checks each output for words that need one."""
 
+import shutil
+
 import pytest
 import yaml
 from tests.keystone.plan import clouds
@@ -44,6 +46,20 @@ async def test_waiting_for_the_reconfigure_is_no_error(kolla, backend):
         output = await kolla(backend)
         assert "--layout kolla-native" in output.partition("next step: ")[2], output
         assert "error:" not in output
+
+
+async def test_edit_is_a_next_step_until_the_current_file_has_it(site, kolla):
+    site.use_files()
+    await site.apply(directory())
+    installed = site.folder / "keystone.corp.conf"
+    shutil.copy(site.out / "domains" / installed.name, installed)
+    site.declare(directory(filter="(ou=north)"))
+
+    for _ in range(2):
+        assert "next step: " in await site.change("apply", "--yes", "--current", installed, status=1)
+
+    shutil.copy(site.out / "domains" / installed.name, installed)
+    assert "no effect" not in await site.change("apply", "--yes", "--current", installed)
 
 
 async def test_refused_bind_is_no_next_step(kolla):

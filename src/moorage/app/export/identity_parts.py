@@ -83,4 +83,4 @@ def needs_trust(domain: Domain, current: Deployment) -> bool:
 
 def create_domains(identity: Identity, current: Deployment) -> Iterator[Step]:
     if names := ", ".join(domain.name for domain in identity.domains if domain.name not in current.domains):
-        yield Step(f"Apply the manifests, or create these domains yourself, before Keystone restarts: {names}.")
+        yield Step(f"Unless these domains exist, apply the manifests or create them before Keystone restarts: {names}.")

@@ -36,7 +36,9 @@ def steps(cloud: Cloud, layout: str, out: Path, recorded: Iterable[str]) -> Iter
     for name in recorded:
         for domain, removal in _exported(out / name, layout, cloud.current):
             if domain not in declared:
-                yield Step(f"The domain {domain} is no longer exported. Its users can log in until you {removal}.")
+                yield Step(
+                    f"The domain {domain} is no longer exported. To end its logins, unless you already did, {removal}."
+                )
 
 
 def _exported(path: Path, layout: str, current: Deployment) -> Iterator[tuple[str, str]]:

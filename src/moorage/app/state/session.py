@@ -135,6 +135,7 @@ class Session:
             confirm()
             self._cloud.forget_reads()  # the answer may have taken long
 
+        first_plan = plan  # later ones do not compare with --current
         resources = self.resources
         store = Store(CONTROLLERS, (resources.keystone, *resources.backends, *resources.secrets))
         out = self._out if self._published.is_latest else None
@@ -166,7 +167,7 @@ class Session:
         self._finish(journal, backends, result)
         if self.resources.deployed_by:
             result.warnings += filter(None, self._save_documents(journal, backends))
-            result.warnings += _edited_files(plan)
+            _report_edited_files(first_plan, self.resources, result)
         return result
 
     async def _simulate(self, resources: Resources) -> Report:
@@ -319,11 +320,17 @@ def _confirm_again(confirm: Callable[[], None]) -> None:
         raise RefusedError(error.what, "only changes of the earlier plans were made", "Apply again to finish") from None
 
 
-def _edited_files(plan: Report) -> Iterator[str]:
-    """Such a backend is Ready with its old files too."""
+def _report_edited_files(plan: Report, resources: Resources, result: Result) -> None:
+    """Such a backend is Ready with its old files too. Only `--current` proves that they are still the old ones."""
+    backends = map(BACKEND.parse, resources.backends)
+    compared = {
+        item.key for item in backends if item.spec.ldap and item.spec.domain.name.lower() in resources.installed
+    }
+
     for change in plan.changes:
         if change.write.kind in ("domain_file", "web_server_files") and change.action == "update" and not change.held:
-            yield f"{change.backend}: the edit of the {change.title} has no effect until you {KOLLA_STEPS}"
+            messages = result.next_steps if change.backend in compared else result.warnings
+            messages.append(f"{change.backend}: the edit of the {change.title} has no effect until you {KOLLA_STEPS}")
 
 
 def _awaits_deployment(backend: JsonObject) -> bool:
