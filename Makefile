@@ -48,7 +48,7 @@ DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo unit coverage format dist test e2e installed conformance servers contract acceptance record cluster images soak pythons check bench docs generate cases lock clean debian
+.PHONY: help demo unit coverage format dist test e2e installed conformance servers contract acceptance record cluster kolla images soak pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -111,6 +111,10 @@ record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.3
 cluster: .venv/.ready  ## test the images and the chart on a real kubelet (needs root; LDAP=1 runs only that part; KEEP=1)
 	@$(APT) mmdebstrap slapd $(if $(LDAP),,$(CEPH_SERVERS) $(JAVA) mariadb-server jq)
 	@tools/cluster/run.sh $(TESTS)
+
+kolla: .venv/.ready  ## follow the guides on a cloud that kolla-ansible deploys (needs root; not in CI; KEEP=1; UP=1 only starts it)
+	@$(APT) mmdebstrap procps $(NODE)
+	@tools/kolla/run.sh $(TESTS)
 
 images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE, CEPH_SOURCES=FILE)
 	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --ceph-sources="$(CEPH_SOURCES)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)

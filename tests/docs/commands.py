@@ -66,15 +66,19 @@ def commands(page: str, heading: str = "") -> list[str]:
     return [command for _, found in sorted(places) for command in found]
 
 
+def fences(page: str, heading: str = "") -> list[tuple[str, str]]:
+    """The language and the text of each fenced block of a page or a section."""
+    return _FENCE.findall(_section(page, heading))
+
+
 def blocks(page: str, heading: str = "", language: str = "bash") -> list[str]:
     """The fenced blocks of a page or a section, exactly as a reader would paste them."""
-    return [match[2] for match in _FENCE.finditer(_section(page, heading)) if match[1] == language]
+    return [block for found, block in fences(page, heading) if found == language]
 
 
 def steps(page: str) -> Iterator[tuple[str, str]]:
     """Each bash block of a page, with the output that the next block shows, if any."""
-    fences = _FENCE.findall(_section(page, ""))
-    for (language, block), (following, output) in pairwise([*fences, ("", "")]):
+    for (language, block), (following, output) in pairwise([*fences(page), ("", "")]):
         if language == "bash":
             yield block, output if following == "text" else ""
 
