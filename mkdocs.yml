@@ -38,6 +38,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - supported.md
   - Existing clouds:
       - guides/audit.md
+      - guides/kolla-ansible.md
       - guides/existing-cloud.md
       - guides/existing-federation.md
       - guides/export.md
