@@ -39,14 +39,17 @@ spec:
             properties:
               authURL:
                 type: string
-                description: Address of the Identity API, with or without /v3. Immutable, except with a state file; http is
-                  accepted only for a loopback address.
+                description: Address of the Identity API, with or without /v3. Immutable, except with a state file; http needs
+                  a loopback address or allowCleartext.
                 maxLength: 512
                 pattern: ^https?://
                 x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: authURL is immutable
                 example: https://cloud.example.org/identity/v3
+              allowCleartext:
+                type: boolean
+                description: Whether authURL may use http, which sends the administrator's password and tokens unencrypted.
               caBundleSecretRef:
                 type: object
                 description: Secret with the CA bundle of that address under the data key ca.crt, or the given key. Only these

@@ -157,8 +157,8 @@ DOMAIN_OPTIONS = {
 
 
 def test_every_reason_has_a_case():
-    after_an_export = {"BackendRemoved"}  # in test_kolla_domains.py
-    assert CONFLICTS.keys() | DOMAIN_OPTIONS.keys() | after_an_export == set(Reason)
+    native = {"BackendRemoved", "MappingReplaced", "NotChecked", "SettingNotExported"}  # in test_native_providers.py
+    assert CONFLICTS.keys() | DOMAIN_OPTIONS.keys() | native == set(Reason)
 
 
 @pytest.mark.parametrize(("reason", "option"), DOMAIN_OPTIONS.items())

@@ -1,5 +1,6 @@
 """OIDC providers in the layout kolla-native. tests/kolla deploys the same files."""
 
+import base64
 import json
 
 import jinja2
@@ -11,8 +12,11 @@ from tests.export.manifests import TEMPLATE_TEXT, cloud, saml, secret
 from tests.keystone.external import federated
 
 from moorage.apiserver.patch import merge_patch
+from moorage.app.export.current.read import read_any_tool
 from moorage.app.export.kolla_native.shared_settings import OPTIONS, VARIABLES_FILE
 from moorage.app.export.run import export_files
+from moorage.app.plan import other_writers
+from moorage.app.plan.resources import Resources, created
 from moorage.core.errors import InputError
 from moorage.keystone.backend.federation.exported import NOBODY
 
@@ -239,3 +243,30 @@ def test_encrypted_globals_stop_the_export(folder):
     write(folder, {"globals.yml": kolla.VAULT})
     with pytest.raises(InputError, match="not checked"):
         export(folder, acme())
+
+
+@pytest.mark.parametrize(
+    ("edit", "file"), [({"mappings": rules(anyOneOf=["staff"])}, MAPPING), ({"client_secret": "new"}, CLIENT)]
+)
+def test_plan_warns_until_an_edit_is_exported(folder, edit, file):
+    export(folder, acme())
+    write(folder, {"globals.yml": WITHOUT_PROVIDERS})
+
+    backend, client = acme(**edit)
+    client["data"] = {"clientSecret": base64.b64encode(client["stringData"]["clientSecret"].encode()).decode()}
+    resources = Resources(created(cloud(deployedBy="kolla-ansible")), [created(backend)], [client], set(), False, [])
+
+    [warning] = other_writers.warnings(resources, read_any_tool([folder]))
+    assert file in warning
+
+    export(folder, acme(**edit))
+    assert list(other_writers.warnings(resources, read_any_tool([folder]))) == []
+
+
+@pytest.mark.parametrize("allowed", [False, True])
+def test_keystone_without_tls_needs_consent(folder, allowed):
+    keystone = cloud(authURL="http://cloud.example.org:5000", deployedBy="kolla-ansible", allowCleartext=allowed)
+    manifests = folder.parent / "cloud.yaml"
+    manifests.write_text(yaml.safe_dump_all([keystone, *acme()]))
+
+    assert export_files([str(manifests)], folder, "kolla-native", ()).written == allowed

@@ -125,4 +125,6 @@ def _exit_status(report: Report) -> int:
         return 3
     if report.obstacles:
         return 1
-    return 4 if report.changes else 0
+    if report.changes:
+        return 4
+    return 3 if report.deployed_by and report.has_unchecked_files else 0

@@ -3,6 +3,8 @@
 import json
 
 import pytest
+from tests.export.deployments import write
+from tests.export.kolla_folder import VAULT
 from tests.keystone.plan import clouds
 
 from moorage.apiserver.patch import merge_patch
@@ -127,3 +129,9 @@ async def test_provider_that_moorage_wrote_is_handed_over(site):
     reconfigure(site, backend())
     await site.apply(backend(roles=[]))
     assert site.roles == set()
+
+
+@pytest.mark.parametrize("name", ["globals.yml", "passwords.yml"])
+async def test_plan_with_encrypted_variables_is_not_clean(site, attached, tmp_path, name):
+    write(tmp_path / "kolla", {"globals.yml": "", name: VAULT})
+    assert "not checked" in await site.change("plan", "--current", tmp_path / "kolla", status=3)

@@ -50,8 +50,10 @@ def layout(cloud: Cloud) -> Output:
     if cloud.volumes:
         yield from kolla_cinder.layout(cloud.volumes, cloud.current)
         tags += ["cinder", "nova"]
-    if cloud.logins and (not cloud.identity or _may_have_horizon(cloud.current)):
+    if cloud.logins:
         yield from _horizon(cloud.logins)
+    if cloud.logins and (not cloud.identity or _may_have_horizon(cloud.current)):
+        yield from horizon_parts.steps(cloud.logins)
         tags.append("horizon")
 
     if variables:
@@ -135,4 +137,3 @@ def _horizon(logins: Logins) -> Output:
     """The file is outside `config`, so that copying that tree cannot replace the cloud's only custom settings file."""
     instruction = f"Append to {CONFIG}/horizon/_9999-custom-settings.py, in place of the lines of an earlier export."
     yield File("add-to-horizon-settings.py", jinja_literal(horizon_parts.settings(logins)), instruction)
-    yield from horizon_parts.steps(logins)

@@ -260,7 +260,7 @@ async def _deployed_identity(client: Client, key: Key) -> AsyncIterator[Identity
 @asynccontextmanager
 async def _external_identity(client: Client, key: Key) -> AsyncIterator[Identity]:
     keystone = await client.get(EXTERNAL, key)
-    if why := auth_url_fault(keystone.spec.auth_url):
+    if why := auth_url_fault(keystone.spec.auth_url, allow_cleartext=keystone.spec.allow_cleartext):
         raise RefusedError("spec.authURL", why)
     if keystone.status.rejected_credential:
         raise RefusedError("spec.adminCredential", _REJECTED)

@@ -6,12 +6,15 @@ from collections.abc import Iterator
 from pathlib import PurePath
 
 from moorage.app.export.current.deployment import Deployment, Kolla
+from moorage.app.export.current.kolla_federation import client_secret
 from moorage.app.export.current.values import Value
 from moorage.app.export.removed_domains import NO_USERS, kolla_clean_up
+from moorage.core.meta import key_of
+from moorage.core.secret_data import secret_bytes
+from moorage.keystone.backend.federation.exported import has_declared_effect
 from moorage.keystone.backend.sign_on.sidecar import provider_name
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.keystone.types.external import KIND as EXTERNAL
 
 from .resources import Resources
 
@@ -20,12 +23,13 @@ def warnings(resources: Resources, current: Deployment) -> Iterator[str]:
     if current.kolla:
         yield from _overridden(current.kolla)
 
-    is_delegated = EXTERNAL.parse(resources.keystone).spec.deployed_by is not None
     for backend in map(BACKEND.parse, resources.backends):
         found = list(_openstack_ansible(backend, current))
         if backend.spec.ldap:
             found += _directory(backend, current, uses_files=resources.uses_files)
-        elif current.kolla and not (is_delegated and backend.spec.oidc):
+        elif current.kolla and resources.deployed_by and backend.spec.oidc:
+            found += _outdated_export(backend, resources, current)
+        elif current.kolla:
             found += _kolla(backend, current.kolla)
 
         yield from (f"{backend.key}: {warning}" for warning in found)
@@ -45,12 +49,36 @@ def _kolla(backend: KeystoneIdentityBackend, kolla: Kolla) -> Iterator[str]:
             yield _two_writers(provider.entry.place, "this provider", "`kolla-ansible reconfigure`", fix)
 
 
+def _outdated_export(backend: KeystoneIdentityBackend, resources: Resources, current: Deployment) -> Iterator[str]:
+    """Keystone may match the manifest until the next reconfigure, and it never shows the client secret."""
+    kolla = current.kolla
+    oidc = backend.spec.oidc
+    if kolla is None or oidc is None or backend.metadata.deletion_timestamp:
+        return
+
+    entries = (item.entry for item in kolla.providers if item.in_effect and item.name == provider_name(backend))
+    names = {entry.get("attribute_mapping").text() for entry in entries}
+    for mapping in kolla.mappings:
+        is_used = mapping.in_effect and mapping.name in names
+        if is_used and mapping.rules and not has_declared_effect(mapping.rules, backend.spec):
+            yield f"{mapping.files[0].label} has other rules, which every reconfigure installs. Export again"
+
+    installed = client_secret(current, oidc.issuer)
+    if installed is None or installed.is_unresolved() or backend.key in resources.stand_ins:
+        return
+
+    for secret in resources.secrets:
+        is_own = key_of(secret).name == oidc.client_secret_ref.name
+        if is_own and secret_bytes(secret, "clientSecret").rstrip(b"\r\n") != installed.text().encode():
+            yield f"{installed.file} has another client secret than the manifests. Correct them, or export again"
+
+
 def _overridden(kolla: Kolla) -> Iterator[str]:
     """Name each variable that both the operator and an export set."""
     for *earlier, last in kolla.definitions.values():
         for value in earlier:
             if _is_exported(last) and value.data not in ([], last.data):
-                yield f"{value.place} is overridden by {last.file}, and applies again if that file is lost. Remove it"
+                yield f"{value.place} is overridden by {last.file}, so it has no effect. Follow a new export's steps"
             elif _is_exported(value) and value.data != last.data:
                 yield f"{last.place} overrides {value.file}, so that export has no effect. Remove it"
 

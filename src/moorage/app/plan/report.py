@@ -63,10 +63,15 @@ class Report:
     gaps: Sequence[Gap]
     remaining: Sequence[RemainingRole] = ()
     warnings: Sequence[str] = ()
+    deployed_by: str | None = None
 
     @property
     def has_failed_reads(self) -> bool:
         return any(gap.id == "failed" for gap in self.gaps)
+
+    @property
+    def has_unchecked_files(self) -> bool:
+        return any(gap.id == "not-checked" for gap in self.gaps)
 
     def to_wire(self) -> JsonObject:
         return {
@@ -116,7 +121,7 @@ class Report:
             parts.append(f"{len(self.obstacles)} blocked")
         if self.has_failed_reads:
             parts.append("the plan is incomplete")
-        if any(gap.id == "not-checked" for gap in self.gaps):
+        if self.has_unchecked_files:
             parts.append("some files of --current were not checked")
         return "; ".join(parts)
 
@@ -165,7 +170,9 @@ def build_report(
         else:
             gaps += [Gap("directory", str(key_of(obj)), probe.message) for probe in unmet_probes(state)]
 
-    return Report(url, sorted(changes, key=lambda change: change.backend), obstacles, gaps)
+    return Report(
+        url, sorted(changes, key=lambda change: change.backend), obstacles, gaps, deployed_by=resources.deployed_by
+    )
 
 
 def _creates_domain(change: Change) -> bool:

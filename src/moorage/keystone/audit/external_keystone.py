@@ -22,6 +22,9 @@ def build(
     """Return the resource and its Secrets. `ca_bundle` is None if the system's CAs suffice."""
     holder = Imported(key, key.name, "")
     spec: JsonObject = {"authURL": snapshot.url if _is_protected(snapshot.url) else placeholder("an https URL")}
+    if host.deployed_by and not _is_protected(snapshot.url):  # that tool's default, which the audit reports
+        spec = {"authURL": snapshot.url, "allowCleartext": True}
+
     if ca_bundle is not None and not host.deployed_by:
         bundle = ca_bundle or placeholder("the PEM certificates of Keystone's CAs")
         spec["caBundleSecretRef"] = holder.add_secret("api-ca", {"ca.crt": bundle})

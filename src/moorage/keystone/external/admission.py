@@ -34,7 +34,7 @@ def validate(review: Review) -> Verdict:
 
 
 def _check_urls(spec: Spec) -> Iterator[Finding]:
-    if why := auth_url_fault(spec.auth_url):
+    if why := auth_url_fault(spec.auth_url, allow_cleartext=spec.allow_cleartext):
         yield invalid("spec.authURL", without_user(spec.auth_url), why)
     else:
         yield from check_fetched("spec.authURL", spec.auth_url)

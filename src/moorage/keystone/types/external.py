@@ -72,12 +72,15 @@ class Spec(Model):
         alias="authURL",
         doc=(
             "Address of the Identity API, with or without /v3. Immutable, except with a state file;"
-            " http is accepted only for a loopback address."
+            " http needs a loopback address or allowCleartext."
         ),
         pattern=r"^https?://",
         max_length=512,
         example="https://cloud.example.org/identity/v3",
         rules=(Rule("self == oldSelf", "authURL is immutable"),),
+    )
+    allow_cleartext: bool | None = field(
+        None, doc="Whether authURL may use http, which sends the administrator's password and tokens unencrypted."
     )
     ca_bundle_secret_ref: CABundleRef | None = field(
         None,

@@ -9,6 +9,7 @@ from pathlib import PurePath
 from typing import Final
 
 from moorage.core.errors import InputError
+from moorage.keystone.backend.effects import of_rules
 from moorage.keystone.importing import apache_file
 from moorage.keystone.importing.apache_file import Directive
 from moorage.keystone.importing.oidc_settings import JWKS
@@ -44,7 +45,7 @@ def add(deployment: Deployment, kolla: Kolla) -> None:
 
 def client_secret(deployment: Deployment, issuer: str) -> Value | None:
     """Return the issuer's current secret, for `secret_template`."""
-    providers = deployment.kolla.providers if deployment.kolla else ()
+    providers = sorted(deployment.kolla.providers if deployment.kolla else (), key=lambda item: not item.in_effect)
     for source in (source for item in providers for source in item.files if source.path.suffix == ".client"):
         name = source.path.stem.replace("%2F", "/").replace("%3A", ":")
         if name == issuer.partition("://")[2].rstrip("/") and (found := _CLIENT_SECRET.search(source.template)):
@@ -87,8 +88,9 @@ def _with_rules(deployment: Deployment, kolla: Kolla, mapping: Declared) -> Decl
     try:
         source = files.read(local_path(kolla, file.text()))
         rules = json.loads(source.text)
-    except (ValueError, RecursionError, InputError):
-        not_checked(deployment, file.place, "it cannot be read as JSON")
+        of_rules(rules, rules)  # raises unless they can be compared
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError, InputError):
+        not_checked(deployment, file.place, "it cannot be read as a JSON list of rules")
         return mapping
     return mapping._replace(files=[source], rules=rules)
 

@@ -88,16 +88,10 @@ def of_provider(login: OidcLogin, current: Deployment, kolla: Kolla) -> Iterator
 
 
 def _changed_rules(login: OidcLogin, mapping: Declared) -> Iterator[Conflict]:
-    if mapping.rules in (None, NOBODY):
+    if not mapping.rules or mapping.rules == NOBODY:
         return
 
-    try:
-        effects = of_rules(_comparable(mapping.rules), _comparable(keystone_rules(login.backend.spec.mappings)))
-    except (TypeError, KeyError, AttributeError):
-        why = "its file is not a list of mapping rules, so it cannot be compared; correct it"
-        yield Conflict(Reason.NOT_CHECKED, mapping.entry.place, why)
-        return
-
+    effects = of_rules(_comparable(mapping.rules), _comparable(keystone_rules(login.backend.spec.mappings)))
     why = f"spec.mappings of {login.backend.key.name} differs from these rules, and {may(*effects)}"
     if Effect.CHANGES_USER_IDS in effects:
         yield Conflict(Reason.USER_IDS_CHANGED, mapping.files[0].label, why)
@@ -106,7 +100,10 @@ def _changed_rules(login: OidcLogin, mapping: Declared) -> Iterator[Conflict]:
 
 
 def _comparable(rules: Sequence[JsonObject]) -> list[JsonObject]:
-    return [rule | {"remote": [item | {"type": claim_of(item["type"])} for item in rule["remote"]]} for rule in rules]
+    def renamed(condition: JsonObject) -> JsonObject:
+        return condition | {"type": claim_of(str(condition.get("type")))}
+
+    return [rule | {"remote": list(map(renamed, rule.get("remote") or ()))} for rule in rules]
 
 
 def _changed_metadata(login: OidcLogin, present: Declared, current: Deployment) -> Iterator[Conflict]:

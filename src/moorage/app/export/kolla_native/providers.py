@@ -102,6 +102,8 @@ def _metadata(login: OidcLogin, current: Deployment) -> Output:
 
 def _first_steps(login: OidcLogin, identity: Identity, kolla: Kolla) -> Iterator[Step]:
     if provider_changes.present_provider(login, kolla) is None:
+        yield Step(f"Unless you have, run `moorage apply`, which tests {login.provider} and creates its domain.")
+
         uri = identity.keystone.public_base + redirect_path(identity.keystone.spec.deployed_by)
         yield Step(
             f"Make sure that the client {login.oidc.client_id} at {login.oidc.issuer} has the redirect URI {uri}."

@@ -8,7 +8,7 @@ from moorage.core.addresses import internal, port_refusal
 from moorage.core.urls import url_fault
 
 
-def auth_url_fault(url: str) -> str:
+def auth_url_fault(url: str, *, allow_cleartext: bool | None = False) -> str:
     """Explain why the URL must not be called, or return ""."""
     if why := url_fault(url):
         return why
@@ -16,7 +16,8 @@ def auth_url_fault(url: str) -> str:
     if parts.query or not url.isascii():
         return "must be plain ASCII without a query, such as https://cloud.example.org/identity/v3"
     kind, _ = internal(parts.hostname or "") or ("", "")
-    if parts.scheme == "http" and (kind != "loopback" or (parts.hostname or "").endswith(".localhost")):
-        return "must use https, because the credential is sent there; http is accepted only for a loopback address"
+    is_local = kind == "loopback" and not (parts.hostname or "").endswith(".localhost")
+    if parts.scheme == "http" and not is_local and not allow_cleartext:
+        return "must use https, because the credential is sent there; to accept http, set spec.allowCleartext"
     why = port_refusal(parts.port) if parts.port else ""
     return f"is refused: {why}" if why else ""

@@ -40,7 +40,7 @@ def identity_of(
     ctx: ReconcileContext, keystone: ExternalKeystone, counted: Callable[[str], None] = lambda _method: None
 ) -> Identity | Fault:
     """Return a client that connects only to permitted addresses, or the reason why there is none."""
-    if why := auth_url_fault(keystone.spec.auth_url):
+    if why := auth_url_fault(keystone.spec.auth_url, allow_cleartext=keystone.spec.allow_cleartext):
         return Fault("EndpointUnreachable", f"spec.authURL {why}")
     try:
         login = login_of(keystone, _secret(ctx, keystone, keystone.spec.admin_credential.secret_ref))
