@@ -143,6 +143,15 @@ def test_kolla_inputs_leave_nothing_to_fill_in(fake, run, tmp_path):
     assert authority.splitlines()[1] in (tmp_path / "out/corp.secrets.yaml").read_text()
 
 
+@pytest.mark.parametrize(("variables", "folder"), [("", "/etc/pki/"), ("kolla_base_distro: ubuntu", "/etc/ssl/")])
+def test_kolla_cloud_without_a_directory_gets_its_containers_ca_file(run, tmp_path, variables, folder):
+    (tmp_path / "kolla").mkdir()
+    (tmp_path / "kolla/globals.yml").write_text(variables)
+    run("--out=out", "--current=kolla", "--deployed-by=kolla-ansible")
+
+    assert specs(tmp_path / "out")["keystone"]["ldapCAFile"].startswith(folder)
+
+
 def test_encrypted_kolla_variables_make_the_audit_incomplete(audit, tmp_path):
     kolla_folder(tmp_path, {"globals.yml": VAULT})
     report = audit("--current=kolla")

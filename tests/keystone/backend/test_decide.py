@@ -48,6 +48,8 @@ EXTERNAL_ONLY = {
 """Reasons that only backends of an ExternalKeystone have. tests/keystone/external asserts each of them."""
 SCHEMA_SWITCH = {("MappingsReady", "MappingSchemaUnsupported")}
 """Covered in tests/keystone/external/test_schema_switch.py."""
+DEPLOYED = {(type_, "WaitingForDeployment") for type_ in ("FederationObjectsReady", "MappingsReady", "ConfigProjected")}
+"""Covered in tests/keystone/state/test_deployed.py."""
 OWNERSHIP = {("MappingsReady", reason) for reason in ("RoleProtected", "RoleRetained", "RolesNotCompared")}
 """Covered by tests/keystone/test_role_ownership.py."""
 DIRECTORY_ROLES = {("RolesReady", reason) for reason in REASONS["RolesReady"]}
@@ -92,7 +94,7 @@ def test_every_reason_is_declared_and_covered_by_a_case() -> None:
     probe_only |= {"ListTruncated", "PageSizeRefused"}
     runtime_only = {"TargetClusterUnavailable"}  # set before decide runs; see tests/keystone/test_target_cluster.py
     unshown = {pair for pair in declared - reported if pair[1] not in probe_only | runtime_only}
-    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY | SCHEMA_SWITCH | DIRECTORY_ROLES | OWNERSHIP
+    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY | SCHEMA_SWITCH | DIRECTORY_ROLES | OWNERSHIP | DEPLOYED
     events = {event.reason for _, item in _reports() for event in item.events}  # type: ignore[attr-defined]
     assert events <= set(EVENTS)
 

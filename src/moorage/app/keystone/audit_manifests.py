@@ -33,7 +33,7 @@ def build_manifests(
     api: Api, snapshot: Snapshot, key: Key, current: Deployment, deployed_by: str | None = None
 ) -> Manifests:
     notes: list[str] = []
-    host = replace(_host_files(current, snapshot, notes), deployed_by=deployed_by)
+    host = replace(_host_files(current, snapshot, notes), deployed_by=deployed_by, system_cas=_system_cas(current))
     found = backends.convert(snapshot, key, host)
     found.skipped |= _refusals(found.converted)
     results = {label: result for label, result in found.converted.items() if label not in found.skipped}
@@ -69,6 +69,14 @@ def _refusals(results: dict[str, Imported]) -> dict[str, str]:
         if finding.severity == "error":
             errors.setdefault(finding.file, finding.message)
     return errors
+
+
+def _system_cas(current: Deployment) -> str:
+    if current.kolla is None or not current.kolla.has_globals:
+        return ""
+    if current.variable("kolla_base_distro").text("rocky") in ("debian", "ubuntu"):
+        return "/etc/ssl/certs/ca-certificates.crt"
+    return "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"
 
 
 def _host_files(current: Deployment, snapshot: Snapshot, notes: list[str]) -> HostFiles:

@@ -42,6 +42,8 @@ def build(
     if files := {backend.ldap_ca_file for backend in directories} - {None}:
         shared = files.pop() if len(files) == 1 else ""
         spec["ldapCAFile"] = shared or placeholder("the path of one CA bundle for all directories")
+    elif host.deployed_by and host.system_cas:  # for the cloud's first directory
+        spec["ldapCAFile"] = host.system_cas
     metadata = {"name": key.name, "namespace": key.namespace}
     return {
         "apiVersion": KIND.resource.api_version,

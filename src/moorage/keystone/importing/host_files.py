@@ -27,3 +27,5 @@ class HostFiles:
     auth_methods: Sequence[str]
     read_file: ReadFile
     deployed_by: str | None = None
+    system_cas: str = ""
+    """The path of the system's CA bundle as Keystone sees it, if that is known."""
