@@ -62,7 +62,8 @@ def layout(cloud: Cloud) -> Output:
     is_first = cloud.current.kolla and not identity_parts.is_included(cloud.current)
     if cloud.identity and cloud.identity.federation and not is_first:
         yield Step(_RESTART_APACHE)
-    yield from volume_parts.volume_steps(cloud.volumes)
+    yield from kolla_cinder.libvirt_steps(cloud.volumes, cloud.current, variables)
+    yield from volume_parts.type_steps(cloud.volumes)
 
 
 def _keystone(identity: Identity, current: Deployment) -> Output:

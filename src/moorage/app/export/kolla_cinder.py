@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 from typing import Final
 
@@ -20,6 +20,9 @@ from .manifests import to_yaml
 from .model import Conflict, File, Output, Step
 from .reasons import Reason
 
+COORDINATION_STEP: Final = Step(
+    "With Ceph and several cinder-volume hosts, the prechecks need a cinder_coordination_backend."
+)
 _DEFAULT_CEPH_BACKEND: Final = {
     "name": "{{ cinder_backend_ceph_name }}",
     "enabled": True,
@@ -43,25 +46,28 @@ _CEPH_SWITCHES: Final = (
 
 def layout(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
     for backend in backends:
-        yield from _quoted_values(backend)
-    yield merged("cinder/cinder-volume.conf", b"\n".join(map(_section, backends)), current)
+        yield from quoted_values(backend)
+    yield merged("cinder/cinder-volume.conf", b"\n".join(map(section, backends)), current)
 
-    if _has_ceph(current) is None:
+    if has_ceph(current) is None:
         yield Step(
             "If globals.yml does not set a list of add-to-globals.yml yet, start from kolla-ansible's default for it."
             " Otherwise the list replaces built-in backends such as lvm-1, nfs-1 and rbd-1."
         )
+
+    if pools := volume_parts.pools(backends):
+        yield from ceph_files(backends, current)
+        yield from _first_ceph_output(pools, current)
+        yield from other_users(pools, current)
+    yield from host_steps(backends, current)
+
+
+def host_steps(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Step]:
     if not current.variables or current.variable("enable_cinder_backend_lvm").is_true():
         yield Step(
             "If LVM is the only backend so far, check any inventory group cinder-volume-multiple: it takes over."
         )
-
-    pools = volume_parts.pools(backends)
-    if pools:
-        yield from _ceph_files(backends, current)
-        yield from _first_ceph_output(pools, current)
-        yield from _other_users(pools, current)
-    if len(pools) < len(backends):
+    if len(volume_parts.pools(backends)) < len(backends):
         yield Step(
             "From kolla-ansible 23, unless enable_cinder_backend_nfs is on, set [libvirt] nfs_mount_point_base ="
             f" /var/lib/nova-mnt in {CONFIG}/nova/nova-compute.conf. Otherwise libvirt cannot see NFS volumes."
@@ -82,10 +88,12 @@ def variables(backends: Sequence[VolumeBackend], current: Deployment) -> JsonObj
 
     found: JsonObject = {}
     if pools:
-        if _has_ceph(current) and not current.variable("cinder_ceph_backends").is_set:
+        default = current.variable("cinder_backend_ceph_name").text("rbd-1")
+        is_replaced = any(backend.name == default for backend in backends)
+        if has_ceph(current) and not current.variable("cinder_ceph_backends").is_set and not is_replaced:
             pools.insert(0, _DEFAULT_CEPH_BACKEND)
         found |= {"cinder_backend_ceph": True, "cinder_ceph_backends": pools}
-        if _has_ceph(current) is False:
+        if has_ceph(current) is False:
             found |= _first_ceph_variables(volume_parts.pools(backends)[0], current)
     if shares:
         found |= {"enable_shared_var_lib_nova_mnt": True, **_share_variables(shares, current)}
@@ -101,26 +109,26 @@ def _share_variables(shares: list[JsonObject], current: Deployment) -> JsonObjec
     return {"moorage_cinder_backends": shares, "cinder_enabled_backends": _ENABLED_BACKENDS}
 
 
-def _section(backend: VolumeBackend) -> bytes:
+def section(backend: VolumeBackend) -> bytes:
     if not isinstance(backend.storage, CephFiles):
         options = volume_parts.container_options(backend) | volume_parts.NAS_INSECURE
         return jinja_literal(render_ini({backend.name: options}))
 
-    section = jinja_literal(render_ini({backend.name: backend.options}))
+    text = jinja_literal(render_ini({backend.name: backend.options}))
     if "rbd_secret_uuid" in backend.options:
-        return section
+        return text
     uuid = volume_parts.secret_uuid(backend.storage, "cinder_rbd_secret_uuid", "ceph_cluster", "ceph_cinder_user")
-    return section + f"rbd_secret_uuid = {uuid}\n".encode()
+    return text + f"rbd_secret_uuid = {uuid}\n".encode()
 
 
-def _quoted_values(backend: VolumeBackend) -> Output:
+def quoted_values(backend: VolumeBackend) -> Output:
     for option, value in backend.options.items():
         if encode(value) != value.replace("$", r"\$"):
             why = "kolla-ansible drops quotes and spaces around a value when it merges files; remove them"
             yield backend.refusal(f"{volume_parts.field_of(option)}: {why}")
 
 
-def _ceph_files(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
+def ceph_files(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
     clusters: dict[str, tuple[str, str]] = {}
     for backend in backends:
         files = backend.storage
@@ -156,7 +164,7 @@ def _cluster_file(cluster: str, config: str, current: Deployment) -> Output:
     yield File(f"config/{name}", config.encode(), instruction)
 
 
-def _has_ceph(current: Deployment) -> bool | None:
+def has_ceph(current: Deployment) -> bool | None:
     """Whether Cinder already uses Ceph, or None if that is unknown."""
     switch = current.variable("cinder_backend_ceph")
     if switch.is_set:
@@ -184,10 +192,10 @@ def _first_ceph_variables(first: CephFiles, current: Deployment) -> JsonObject:
 
 
 def _first_ceph_output(pools: Sequence[CephFiles], current: Deployment) -> Output:
-    if _has_ceph(current):
+    if has_ceph(current):
         return
 
-    if _has_ceph(current) is None:
+    if has_ceph(current) is None:
         instruction = "Merge into globals.yml only if no service of the cloud uses Ceph yet."
         file = File(
             "first-ceph-globals.yml", to_yaml(instruction, _first_ceph_variables(pools[0], current)), instruction
@@ -198,23 +206,45 @@ def _first_ceph_output(pools: Sequence[CephFiles], current: Deployment) -> Outpu
             " or the cinder and nova-cell roles fail. If only other services use Ceph, export again with --current."
         )
     elif other := _other_ceph_user(current):
-        cluster = current.variable("ceph_cluster").text("ceph")
-        name = keyring_name(cluster, current.variable("ceph_cinder_user").text("cinder"))
-        exported = {pool.keyring_name for pool in pools}
-        if name not in exported and not current.file(f"nova/{name}") and not current.file(f"nova/*/{name}"):
-            why = f"once Cinder uses Ceph, the nova-cell role fails without {CONFIG}/nova/{name}; add that file"
-            yield Conflict(Reason.NOVA_KEYRING_MISSING, other.place, why)
-    yield Step("With Ceph and several cinder-volume hosts, the prechecks need a cinder_coordination_backend.")
+        yield from nova_keyring(pools, current, {}, other.place)
+    yield COORDINATION_STEP
 
 
-def _other_users(pools: Sequence[CephFiles], current: Deployment) -> Output:
+def libvirt_keyring(current: Deployment, added: JsonObject) -> str:
+    """The keyring whose key kolla-ansible puts into its libvirt secret, once the variables in `added` are set."""
+    cluster = added.get("ceph_cluster") or current.variable("ceph_cluster").text("ceph")
+    user = added.get("ceph_cinder_user") or current.variable("ceph_cinder_user").text("cinder")
+    return keyring_name(cluster, user)
+
+
+def nova_keyring(pools: Sequence[CephFiles], current: Deployment, added: JsonObject, place: str) -> Output:
+    name = libvirt_keyring(current, added)
+    exported = {pool.keyring_name for pool in pools}
+    if name not in exported and not current.file(f"nova/{name}") and not current.file(f"nova/*/{name}"):
+        why = f"once Cinder uses Ceph, the nova-cell role fails without {CONFIG}/nova/{name}; add that file"
+        yield Conflict(Reason.NOVA_KEYRING_MISSING, place, why)
+
+
+def libvirt_steps(backends: Sequence[VolumeBackend], current: Deployment, added: JsonObject) -> Iterator[Step]:
+    """Only a backend that cannot use kolla-ansible's own secret needs another one."""
+    for backend in backends:
+        if not isinstance(files := backend.storage, CephFiles):
+            continue
+
+        [step] = volume_parts.hypervisor_steps([backend])
+        if has_ceph(current) is None and not files.rbd.secret_uuid:
+            yield Step(
+                f"If ceph_cluster is {files.rbd.cluster_name} and ceph_cinder_user is {files.rbd.user}, skip this step:"
+                f" kolla-ansible defines the libvirt secret, with the UUID cinder_rbd_secret_uuid. {step.instruction}"
+            )
+        elif files.rbd.secret_uuid or files.keyring_name != libvirt_keyring(current, added):
+            yield step
+
+
+def other_users(pools: Sequence[CephFiles], current: Deployment) -> Output:
     """Before 2025.1, the roles name every keyring after ceph_cinder_user and ceph_cinder_backup_user."""
     feature = "a first Ceph backend, or one with another user than ceph_cinder_user,"
     user = current.variable("ceph_cinder_user").text("cinder")
-    if not _has_ceph(current) or any(pool.rbd.user != user for pool in pools):
+    if not has_ceph(current) or any(pool.rbd.user != user for pool in pools):
         yield from require_release(current, "2025.1", feature)
         yield Step(f"Check the release: {feature} needs kolla-ansible 20 (2025.1) or later.")
-    yield Step(
-        "kolla-ansible defines one libvirt secret for volumes, cinder_rbd_secret_uuid. Only a backend with the"
-        " ceph_cluster and ceph_cinder_user of globals.yml, and no spec.rbd.secretUUID, uses it. Others need their own."
-    )

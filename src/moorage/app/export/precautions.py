@@ -94,11 +94,15 @@ def _volumes(backends: Sequence[VolumeBackend], layout: str) -> Iterator[Step]:
     for name in sorted({pool.keyring_name for pool in pools}):
         yield Step(f"If the cloud already has {name} with another key, set spec.rbd.clusterName and export again.")
 
-    if any(has_aes256k_key(pool.keyring.encode()) for pool in pools):
-        yield Step("Check that Cinder and the hypervisors have Ceph 19.2.6, 20.2.4 or later, to read aes256k keys.")
+    yield from key_types(pools)
 
     if shares := ", ".join(item.name for item in backends if not isinstance(item.storage, CephFiles)):
         yield Step(
             f"Enable {shares} only on a cinder-volume host without {_CLUSTER_SETTING.get(layout, '[DEFAULT] cluster')}."
             " The NFS driver does not support active-active, and does not start in a cluster."
         )
+
+
+def key_types(pools: Sequence[CephFiles]) -> Iterator[Step]:
+    if any(has_aes256k_key(pool.keyring.encode()) for pool in pools):
+        yield Step("Check that Cinder and the hypervisors have Ceph 19.2.6, 20.2.4 or later, to read aes256k keys.")

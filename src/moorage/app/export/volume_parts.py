@@ -67,5 +67,9 @@ def hypervisor_steps(backends: Sequence[VolumeBackend]) -> Iterator[Step]:
 def volume_steps(backends: tuple[VolumeBackend, ...]) -> Iterator[Step]:
     """The steps outside cinder-volume."""
     yield from hypervisor_steps(backends)
+    yield from type_steps(backends)
+
+
+def type_steps(backends: Sequence[VolumeBackend]) -> Iterator[Step]:
     if names := ", ".join(backend.name for backend in backends):
         yield Step(f"Create a volume type for each volume_backend_name: {names}.")

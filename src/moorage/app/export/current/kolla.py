@@ -20,12 +20,15 @@ from .deployment import Deployment, Kolla, Source
 from .references import ESCAPE_DOLLARS, Variables
 from .values import Rendered, Value
 
+INCLUDE_BACKENDS: Final = "{% include 'moorage-backends.conf' ignore missing %}"
+"""The line that adds an export's sections to the operator's cinder-volume.conf."""
 _DEFAULTS: Final = {
     "node_config": "{{ CONFIG_DIR }}",
     "node_custom_config": "{{ node_config }}/config",
     "node_config_directory": "/etc/kolla",
     "kolla_certificates_dir": "{{ node_config }}/certificates",
     "openstack_cacert": "",
+    "cinder_backend_ceph_name": "rbd-1",
     "enable_openstack_core": True,
     "enable_horizon": "{{ enable_openstack_core | bool }}",
     "keystone_remote_id_attribute_oidc": "HTTP_OIDC_ISS",
@@ -117,7 +120,7 @@ def container_file(deployment: Deployment, name: str) -> str:
 
 def rendered(kolla: Kolla, source: Source, deployed_in: str = "") -> Source:
     """Resolve a template. The deployed file may be older, so it supplies only what the variables cannot."""
-    text = kolla.variables.render(source.text)
+    text = kolla.variables.render(source.text.replace(INCLUDE_BACKENDS, ""))
     if not isinstance(text, Rendered):
         folder = next((name for pattern, name in _RENDERED_FOLDERS.items() if source.path.match(pattern)), deployed_in)
         deployed = deployed_file(kolla, f"{folder}/{source.path.name}") if folder else None

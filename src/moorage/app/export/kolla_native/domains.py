@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import replace
 from pathlib import PurePath
 from typing import Final
@@ -34,7 +33,7 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
     if identity and identity_parts.domain_files(identity):
         yield from conflicts.ignored_domain_files(identity, current)
         yield from conflicts.other_domain_folder(identity, current)
-        yield from _other_custom_folder(current, folder)
+        yield from folder.ignored_config(current, Reason.DOMAINS_IGNORED)
         yield from identity_parts.create_domains(identity, current)
         for domain in identity.domains:
             name = f"{_DOMAINS}/keystone.{current.domain_named(domain.name)}.conf"
@@ -47,13 +46,6 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
 
     edited = (name for name in recorded_digests(folder.path / RECORD) if name.startswith(_DOMAINS) and name not in own)
     yield from removed_domains.steps(cloud, "kolla-native", folder.path, edited)
-
-
-def _other_custom_folder(current: Deployment, folder: Folder) -> Output:
-    custom = current.setting("node_custom_config")
-    if os.path.realpath(custom.text()) != os.path.realpath(folder.path / "config"):
-        why = f"kolla-ansible would ignore the files in {folder.path}/config; replace that with a link to this folder"
-        yield Conflict(Reason.DOMAINS_IGNORED, custom.place, why)
 
 
 def _declared(domain: Domain, name: str, current: Deployment, folder: Folder) -> Output:

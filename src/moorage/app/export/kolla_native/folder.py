@@ -10,7 +10,9 @@ from hashlib import sha256
 from pathlib import Path, PurePath
 from typing import Final
 
-from moorage.app.export.model import File, Step
+from moorage.app.export.current.deployment import Deployment
+from moorage.app.export.model import Conflict, File, Step
+from moorage.app.export.reasons import Reason
 from moorage.app.output_folder import recorded_digests
 
 RECORD: Final = "moorage/.exported"
@@ -41,6 +43,12 @@ class Folder:
 
     def is_operators(self, name: str) -> bool:
         return os.path.lexists(self.path / name) and name not in self.own
+
+    def ignored_config(self, current: Deployment, reason: Reason) -> Iterator[Conflict]:
+        custom = current.setting("node_custom_config")
+        if os.path.realpath(custom.text()) != os.path.realpath(self.path / "config"):
+            why = f"kolla-ansible would ignore the files in {self.path}/config; replace that with a link to this folder"
+            yield Conflict(reason, custom.place, why)
 
     def place(self, files: Iterable[File]) -> Iterator[File | Step]:
         """Yield each file under the name to write. One that would replace the operator's is only proposed."""

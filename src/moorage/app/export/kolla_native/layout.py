@@ -32,7 +32,7 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
     if _has_files(identity) and cloud.current.setting("enable_horizon").is_true():
         tags.append("horizon")
         yield from _horizon_steps(cloud)
-    if _has_files(storage):
+    if storage:
         tags += ["cinder", "nova"]
 
     if tags:
