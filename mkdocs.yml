@@ -77,6 +77,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - Deploy:
           - delegation/deployment.md
           - delegation/helm.md
+          - delegation/kolla-ansible.md
           - delegation/spire.md
           - delegation/horizon.md
           - delegation/integrate-a-service.md
