@@ -67,7 +67,7 @@ def leftover_files(state: DirectoryState) -> tuple[Event, ...]:
         f"users can log in until the cloud's owner removes {state.file} from every Keystone host and restarts Keystone"
     )
     if state.keystone and state.keystone.deployed_by:
-        message = f"users can log in until you {_removal(state)}"
+        message = f"unless the removal is already deployed, users can log in until you {_removal(state)}"
     return (Event("Warning", "DomainFileRetained", message),) if state.served.status.domain_id else ()
 
 
