@@ -7,7 +7,10 @@ from tests.export.deployments import install_in_kolla, write
 from tests.export.kolla_folder import DOMAIN, DOMAIN_FILE, VAULT, kolla_folder
 from tests.export.manifests import cloud, export, ldap, nfs, oidc, read_options
 
+from moorage.app.export.current.read import read_any_tool
 from moorage.app.export.run import export_files
+from moorage.app.plan import other_writers
+from moorage.app.plan.resources import Resources, created
 from moorage.keystone.service.conf import DEFAULT_METHODS
 
 OWN_FILE = "config/keystone/domains/keystone.planetexpress.conf"
@@ -122,3 +125,18 @@ def test_installed_export_lists_only_the_remaining_steps(kolla):
     assert reconfigure.endswith("--tags keystone`.")
     assert "restart keystone_httpd" in restart
     assert apply.startswith("Apply")
+
+
+def test_removed_import_is_named_until_its_file_is_gone(kolla):
+    resources = Resources(created(cloud(deployedBy="kolla-ansible")), [], [], set(), False, [])
+    copy = "/etc/kolla/keystone/domains/keystone.corp.conf"
+    assert copy in str(native(kolla, ldap()).notes)
+    assert copy in str(list(other_writers.warnings(resources, read_any_tool([kolla]))))
+
+    (kolla / DOMAIN_FILE).unlink()
+    assert copy not in str(native(kolla, ldap()).notes)
+
+
+def test_kept_template_asks_for_its_variable(kolla, imported):
+    write(kolla, {"passwords.yml": VAULT})
+    assert "variable" in steps(native(kolla, imported))

@@ -249,6 +249,7 @@ def test_encrypted_globals_stop_the_export(folder):
     ("edit", "file"), [({"mappings": rules(anyOneOf=["staff"])}, MAPPING), ({"client_secret": "new"}, CLIENT)]
 )
 def test_plan_warns_until_an_edit_is_exported(folder, edit, file):
+    (folder / kolla.DOMAIN_FILE).unlink()
     export(folder, acme())
     write(folder, {"globals.yml": WITHOUT_PROVIDERS})
 
@@ -270,3 +271,8 @@ def test_keystone_without_tls_needs_consent(folder, allowed):
     manifests.write_text(yaml.safe_dump_all([keystone, *acme()]))
 
     assert export_files([str(manifests)], folder, "kolla-native", ()).written == allowed
+
+
+def test_test_login_is_no_restriction_to_import(folder):
+    export(folder, acme())
+    assert not read_any_tool([folder]).oidc_config.settings(kolla.ISSUER, "acme").requirements

@@ -102,7 +102,7 @@ def command(
 def _print_instructions(out: Path, result: ExportSummary) -> None:
     for file in result.files:
         click.echo(f"{printable(str(out / file.path))}\n  {printable(file.instruction)}")
-    click.echo("\nSteps:")
+    click.echo("\nSteps:" if result.steps else "The configuration already matches the manifests.")
     for number, step in enumerate(result.steps, 1):
         click.echo(f"  {number}. {printable(step.instruction)}")
 

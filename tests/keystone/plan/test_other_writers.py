@@ -35,7 +35,10 @@ def warnings(current, backend, **spec):
     ],
 )
 def test_kolla_provider(tmp_path, changes, deployed_by, expected):
-    found = warnings(kolla_folder(tmp_path, changes), ACME, deployedBy=deployed_by)
+    folder = kolla_folder(tmp_path, changes)
+    (folder / DOMAIN_FILE).unlink()
+
+    found = warnings(folder, ACME, deployedBy=deployed_by)
     assert all(text in warning for text, warning in zip(expected, found, strict=True))
 
 

@@ -66,6 +66,16 @@ async def test_refused_bind_is_no_next_step(kolla):
     output = await kolla(directory(), password="wrong")
     assert "error:" in output
     assert "next step" not in output
+    assert "kolla-native" not in output
+
+
+async def test_wrong_password_for_a_working_directory_is_no_next_step(site, kolla):
+    site.use_files()
+    await site.apply(directory())
+    site.declare(directory(), password="wrong")
+
+    current = ("--current", site.out / "domains")
+    assert "next step" not in await site.run("apply", site.folder / "cloud.yaml", "--yes", *current, status=1)
 
 
 @pytest.mark.parametrize(("policy", "status"), [("Retain", 0), ("Delete", 1)])

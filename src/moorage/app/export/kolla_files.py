@@ -10,9 +10,10 @@ from moorage.runtime.manifests.files import Note
 
 from .current.deployment import Deployment
 from .current.kolla import secret_template
+from .current.values import Value
 from .identity_parts import BIND_OPTIONS
 from .manifests import JINJA_OPENING
-from .model import Conflict, File, Output
+from .model import Conflict, File, Output, Step
 from .reasons import Reason
 
 CONFIG: Final = "/etc/kolla/config"
@@ -49,6 +50,10 @@ def domain_template(domain: Domain, current: Deployment) -> bytes:
 
 def reference(domain: Domain, option: str, current: Deployment) -> str | None:
     return secret_template(current, domain.options[option], current.domain_option(domain.name, option))
+
+
+def kept_template(secret: Value) -> Step:
+    return Step(f"Make sure that the variable at {secret.place} has the manifest's secret. Moorage cannot read it.")
 
 
 def plain_password(domain: Domain, current: Deployment) -> Output:

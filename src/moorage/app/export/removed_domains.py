@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.core.errors import InputError
+from moorage.runtime.manifests.files import Note
 
 from .current import files
 from .current.deployment import DOMAIN_FILE, Deployment
@@ -18,6 +19,16 @@ from .model import Cloud, Step
 
 NO_USERS: Final = "(!(objectClass=*))"
 """The `user_filter` of a directory that an export has closed."""
+
+
+def kolla_undeclared(declared: Iterable[str], current: Deployment) -> Iterator[Note]:
+    """Name each directory that admits users although it has no manifest."""
+    known = set(map(str.lower, declared))
+    for name, source in sorted(current.domain_files.items()):
+        is_open = current.domains[name].options and current.domain_option(name, "user_filter").data != NO_USERS
+        if is_open and name.lower() not in known:
+            fix = f"Import it, or to end their logins, {kolla_clean_up(name, current)}"
+            yield Note(source.label, f"the domain {name} has no manifest, and its users can still log in. {fix}")
 
 
 def kolla_clean_up(domain: str, current: Deployment) -> str:

@@ -8,7 +8,7 @@ from pathlib import PurePath
 from moorage.app.export.current.deployment import Deployment, Kolla
 from moorage.app.export.current.kolla_federation import client_secret
 from moorage.app.export.current.values import Value
-from moorage.app.export.removed_domains import NO_USERS, kolla_clean_up
+from moorage.app.export.removed_domains import NO_USERS, kolla_clean_up, kolla_undeclared
 from moorage.core.meta import key_of
 from moorage.core.secret_data import secret_bytes
 from moorage.keystone.backend.federation.exported import has_declared_effect
@@ -22,6 +22,9 @@ from .resources import Resources
 def warnings(resources: Resources, current: Deployment) -> Iterator[str]:
     if current.kolla:
         yield from _overridden(current.kolla)
+    if current.kolla and resources.deployed_by:
+        declared = (obj["spec"]["domain"]["name"] for obj in resources.backends)
+        yield from (f"{file}: {message}" for file, message in kolla_undeclared(declared, current))
 
     for backend in map(BACKEND.parse, resources.backends):
         found = list(_openstack_ansible(backend, current))

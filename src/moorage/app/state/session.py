@@ -167,6 +167,7 @@ class Session:
         self._finish(journal, backends, result)
         if self.resources.deployed_by:
             result.warnings += filter(None, self._save_documents(journal, backends))
+        if self.resources.deployed_by and not result.problems:  # an export would also install the faulty settings
             _report_edited_files(first_plan, self.resources, result)
         return result
 
@@ -226,7 +227,7 @@ class Session:
             elif self.resources.deployed_by and _awaits_deployment(backends[key]):
                 result.next_steps.append(f"{key}: {state.reason}: {explanation(state)[1]}")
             else:
-                reason, message = explanation(state)
+                reason, message = _failed_test(backends[key]) if self.resources.deployed_by else explanation(state)
                 result.problems.append(f"{key}: {reason}: {message}")
 
                 held = held_change_of(backends[key])
@@ -331,6 +332,19 @@ def _report_edited_files(plan: Report, resources: Resources, result: Result) -> 
         if change.write.kind in ("domain_file", "web_server_files") and change.action == "update" and not change.held:
             messages = result.next_steps if change.backend in compared else result.warnings
             messages.append(f"{change.backend}: the edit of the {change.title} has no effect until you {KOLLA_STEPS}")
+
+
+def _failed_test(backend: JsonObject) -> tuple[str, str]:
+    """Explain a problem without the advice to deploy the settings that have it."""
+    state = state_of(backend)
+    if state.reason in (IGNORED, WAITING_FOR_DEPLOYMENT):
+        for probe in unmet_probes(state):
+            if probe.status == "False":
+                return probe.reason, probe.message
+        if state.health.is_failing:
+            return state.health.reason, state.health.message
+
+    return explanation(state)
 
 
 def _awaits_deployment(backend: JsonObject) -> bool:

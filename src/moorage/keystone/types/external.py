@@ -14,7 +14,8 @@ from .service import MAX_SKIPPED, SkippedBackend
 FINALIZER: Final = f"{GROUP}/externalkeystone"
 API_READY: Final = "APIReady"
 KOLLA_STEPS: Final = (
-    "run `moorage export FOLDER --layout kolla-native --out /etc/kolla` and `kolla-ansible reconfigure --tags keystone`"
+    "run `moorage export FOLDER --layout kolla-native --out /etc/kolla`"
+    " and `kolla-ansible reconfigure -i INVENTORY --tags keystone`"
 )
 DOMAINS_SUFFIX: Final = "-domains"
 """Name suffix of the Secret with the domain files."""

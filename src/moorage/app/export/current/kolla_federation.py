@@ -13,6 +13,7 @@ from moorage.keystone.backend.effects import of_rules
 from moorage.keystone.importing import apache_file
 from moorage.keystone.importing.apache_file import Directive
 from moorage.keystone.importing.oidc_settings import JWKS
+from moorage.keystone.service.federation.claims_page import INFO_OPTIONS
 
 from . import files, oidc_metadata
 from .deployment import Declared, Deployment, Kolla
@@ -104,7 +105,8 @@ def server_directives(deployment: Deployment) -> Iterator[Directive]:
             yield Directive(name, value.text(), value.place)
 
     for name, value in deployment.variable("keystone_federation_oidc_additional_options").fields().items():
-        yield from apache_file.parse(value.place, f"{name} {value.text()}")
+        if value.text() != INFO_OPTIONS.get(name):  # those affect only the test login
+            yield from apache_file.parse(value.place, f"{name} {value.text()}")
 
 
 def _provider_directives(provider: Declared) -> Iterator[Directive]:

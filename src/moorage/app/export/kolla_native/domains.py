@@ -44,17 +44,20 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
     for name in sorted(own.keys() - declared):
         yield from _closed(name, current, folder)
 
+    if identity or not cloud.volumes:
+        handled = [PurePath(name).stem.removeprefix("keystone.") for name in own]
+        handled += cloud.logins.domains if cloud.logins else ()
+        yield from removed_domains.kolla_undeclared(handled, current)
+
     edited = (name for name in recorded_digests(folder.path / RECORD) if name.startswith(_DOMAINS) and name not in own)
     yield from removed_domains.steps(cloud, "kolla-native", folder.path, edited)
 
 
 def _declared(domain: Domain, name: str, current: Deployment, folder: Folder) -> Output:
     password = current.domain_option(domain.name, "password")
-    if (
-        password.is_reference
-        and not password.is_unresolved()
-        and not kolla_files.reference(domain, "password", current)
-    ):
+    if password.is_unresolved():
+        yield kolla_files.kept_template(password)
+    elif password.is_reference and not kolla_files.reference(domain, "password", current):
         # Either may be the outdated one, and a plain password must not replace the variable.
         domain = replace(domain, options={**domain.options, "password": password.text()})
         yield Step(

@@ -9,7 +9,7 @@ from typing import Final
 from moorage.app.export.current import kolla_federation
 from moorage.app.export.current.deployment import Deployment, Kolla
 from moorage.app.export.current.kolla import secret_template
-from moorage.app.export.kolla_files import jinja_literal
+from moorage.app.export.kolla_files import jinja_literal, kept_template
 from moorage.app.export.manifests import JINJA_OPENING, to_yaml
 from moorage.app.export.model import Cloud, File, Output, Step
 from moorage.core.meta import JsonObject
@@ -90,6 +90,8 @@ def _metadata(login: OidcLogin, current: Deployment) -> Output:
     secret = documents.client["client_secret"]
     present = kolla_federation.client_secret(current, login.oidc.issuer)
     template = secret_template(current, secret, present, as_json=True)
+    if present and present.is_unresolved():
+        yield kept_template(present)
     if template is None:
         fix = "to keep it out, add it to passwords.yml under any name, and export again"
         yield Note(f"{stem}.client", f"has the client secret in plain text; {fix}")

@@ -309,7 +309,10 @@ def _ignored(state: DirectoryState) -> str:
             " so run `keystone-manage domain_config_upload --all` first, or use domainConfig Files instead"
         )
     if state.keystone and state.keystone.deployed_by:
-        return f"Keystone does not use {state.file} yet; {KOLLA_STEPS}"
+        return (
+            f"Keystone does not use {state.file} yet; {KOLLA_STEPS}."
+            " If you did that before the domain existed, restart Keystone's containers instead"
+        )
     return (
         f"Keystone finds no directory user. The cloud's owner must install {state.file} from"
         f" {state.files_source} in [identity] domain_config_dir on every Keystone host,"
