@@ -59,7 +59,7 @@ def test_default_route_is_the_filter(run, words, paste_file, types):
     assert "#resolve_tokens = true" in str(snippets)
 
 
-@pytest.mark.parametrize("service", ["aodh", "mistral", "ironic", "magnum", "zaqar"])
+@pytest.mark.parametrize("service", ["aodh", "mistral", "ironic", "zaqar"])
 def test_service_that_cannot_load_the_filter_gets_the_facade(run, service):
     snippets = run(service)
 
@@ -72,6 +72,13 @@ def test_octavia_loads_the_filter_through_a_wsgi_module(run):
 
     assert merged(snippets).sections() == ["delegation_auth"]
     assert merged(snippets, ".ini")["uwsgi"]["module"] == "moorage_auth.octavia_wsgi:application"
+
+
+def test_magnum_loads_the_filter_and_can_keep_the_facade(run):
+    factory = merged(run("magnum"), "api-paste.ini")["filter:authtoken"]["paste.filter_factory"]
+
+    assert factory == "moorage_auth.magnum_filter:filter_factory"
+    assert "/services/" in authtoken(run("magnum", "--route", "facade"))["auth_url"]
 
 
 def test_placement_needs_no_change(run):

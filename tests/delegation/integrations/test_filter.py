@@ -492,3 +492,48 @@ def test_reads_the_service_configuration_file(build, tmp_path):
 def test_a_bad_option_stops_start_up(build, name, value):
     with pytest.raises(ConfigurationError, match=name):
         build(**{f"delegation_{name}": value})
+
+
+@pytest.fixture
+def actor_lines(caplog):
+    caplog.set_level("INFO", "moorage_auth.actor")
+
+    def lines():
+        records = (record for record in caplog.records if record.name == "moorage_auth.actor")
+        return [dict(word.split("=") for word in record.getMessage().split(" ")) for record in records]
+
+    return lines
+
+
+def test_log_names_the_actor_without_the_token_or_the_query(build, actor_lines):
+    def application(environ, start_response):
+        environ["PATH_INFO"] = "/routed"
+        start_response("403 Forbidden", [("X-OpenStack-Request-ID", "req-1")])
+        return []
+
+    token = forge(WORKLOAD)
+    build(application)(token, path=f"/servers/a%0Aactor=b%20%C3%A9%FF?secret={token}")
+
+    who = {"actor": "project/csi", "grant": "g", "user": "user", "token_id": "token-id"}
+    what = {"request": "req-1", "method": "GET", "path": "/servers/a%0Aactor%3Db%20%C3%A9%FF", "status": "403"}
+    assert actor_lines() == [who | what]
+
+
+def test_request_that_raises_is_logged(build, actor_lines):
+    def application(environ, _start_response):
+        environ["openstack.request_id"] = "req-2"
+        raise RuntimeError
+
+    with pytest.raises(RuntimeError):
+        build(application)(forge({"delegation_context": ON_BEHALF_OF, "amr": ["on_behalf_of"]}))
+
+    [line] = actor_lines()
+    assert {"actor": "spiffe://cloud/heat", "grant": "-", "request": "req-2", "status": "error"}.items() <= line.items()
+
+
+def test_other_requests_name_no_actor(build, actor_lines):
+    call = build(delay_auth_decision=True)
+    for token in (None, "fernet", forge({"exp": 1})):
+        assert call(token, {"X-Actor-Id": "someone"}).status_code == 200
+
+    assert actor_lines() == []

@@ -9,6 +9,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 import requests
 from tests.delegation.harness import running_service, spiffe_id
+from tests.delegation.integrations.wsgi import SERVE
 from tests.delegation.workloads.harness import CEILING, Issuer, grant, log_in
 from tests.real import environments
 from tests.real.ports import free_port
@@ -41,13 +42,6 @@ with sqlalchemy.create_engine(sys.argv[1]).begin() as connection:
     for model, name in rows.items():
         connection.execute(sqlalchemy.insert(model).values(name=name))
 """
-SERVE = """
-import pkgutil, sys
-from wsgiref.simple_server import make_server
-module, port = sys.argv.pop(), int(sys.argv.pop())
-make_server("127.0.0.1", port, pkgutil.resolve_name(module)).serve_forever()
-"""
-"""Octavia parses the server's command line, so gunicorn cannot serve it."""
 
 
 @contextmanager
@@ -60,6 +54,7 @@ def octavia(folder, cloud, config):
     conf = configparser.ConfigParser(interpolation=None)
     conf.read_string(CONF)
     conf.read_dict({"database": {"connection": database}, "keystone_authtoken": cloud.authtoken_options})
+    conf["DEFAULT"]["log_file"] = str(folder / "api.log")
     for snippet in snippets("octavia", config, Svid(spiffe_id("octavia"), "unused", "unused", "unused"), "filter"):
         conf.read_string(snippet.text)
     with (folder / "octavia.conf").open("w") as file:
@@ -93,3 +88,5 @@ async def test_workload_creates_a_load_balancer_and_an_outage_spares_its_grantor
         assert balancer["project_id"] == member.project_id
         assert (await call(None)).status_code == 401
         assert (await call(None, path="/")).status_code == 200
+
+    assert f"request={created.headers['X-OpenStack-Request-ID']} method=POST" in (tmp_path / "api.log").read_text()

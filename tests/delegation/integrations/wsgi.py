@@ -1,7 +1,15 @@
-"""Call an application through real middleware, in process."""
+"""Call an application through real middleware."""
 
 import webob
 from oslo_config import cfg
+
+SERVE = """
+import pkgutil, sys
+from wsgiref.simple_server import make_server
+module, port = sys.argv.pop(), int(sys.argv.pop())
+make_server("127.0.0.1", port, pkgutil.resolve_name(module)).serve_forever()
+"""
+"""Serves an API in a process of its own. The API parses the arguments that precede the port and the module."""
 
 
 def echo(environ, start_response):
@@ -16,8 +24,8 @@ def protect(filter_factory, application=echo, **options):
     # The middleware has no way to close its pooled connections, which would outlive the server under test.
     app._session.additional_headers["Connection"] = "close"
 
-    def call(token=None, headers=()):
+    def call(token=None, headers=(), path="/"):
         sent = {"X-Auth-Token": token, "Authorization": f"Bearer {token}"} if token else {}
-        return webob.Request.blank("/", headers=sent | dict(headers)).get_response(app)
+        return webob.Request.blank(path, headers=sent | dict(headers)).get_response(app)
 
     return call

@@ -14,6 +14,7 @@ from keystonemiddleware import auth_token
 from moorage_auth.exceptions import TokenRejected, Unavailable
 from moorage_auth.transport import Json, Transport
 
+from .actor_log import VALID_TOKEN, ActorLog
 from .breaker import CircuitBreaker, GuardedTransport
 from .cache import FAILURE_SECONDS
 from .catalogs import Catalogs
@@ -31,7 +32,7 @@ _IDENTITY_PREFIXES = (
 
 class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
     def __init__(self, app: object, conf: dict[str, Any]) -> None:
-        super().__init__(app, conf)
+        super().__init__(ActorLog(app), conf)
         options = read_options(self._conf.oslo_conf_obj, conf)
         transport = self._create_transport(options)
         own_type = self._conf.get("service_type")
@@ -72,6 +73,7 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         delegation = (request.token_info or {}).get("token", {}).get("OS-DELEGATION")
         if response is None and delegation and request.user_token_valid:
             request.headers.update(_actor_headers(delegation))
+            request.environ[VALID_TOKEN] = request.token_info["token"]
         return response
 
     def fetch_token(self, token: str, allow_expired: bool = False) -> Json:

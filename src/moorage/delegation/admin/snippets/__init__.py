@@ -17,7 +17,7 @@ from moorage.core.errors import InputError
 from moorage.delegation.config import Config
 from moorage.delegation.spiffe.ids import parse_id
 
-from .services import CONF_FILES, FACADE_REASONS, PASTE_FILES, SERVICE_TYPES, catalog_types
+from .services import CONF_FILES, FACADE_REASONS, FILTER_MODULES, PASTE_FILES, SERVICE_TYPES, catalog_types
 
 __all__ = ["SERVICE_TYPES", "Snippet", "Svid", "snippets"]
 
@@ -72,6 +72,7 @@ def snippets(
     values = pem | {
         "conf_file": CONF_FILES.get(service, f"{service}.conf"),
         "paste_file": PASTE_FILES.get(service, "api-paste.ini"),
+        "filter_module": FILTER_MODULES.get(service, "moorage_auth.middleware"),
         "service_type": types[0],
         "service_types": ",".join(types),
         "spiffe_id": svid.spiffe_id,

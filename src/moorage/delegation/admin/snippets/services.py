@@ -20,9 +20,11 @@ SERVICE_TYPES: Final[dict[str, str]] = {
 }
 CONF_FILES: Final = {"glance": "glance-api.conf"}
 PASTE_FILES: Final = {"barbican": "barbican-api-paste.ini", "glance": "glance-api-paste.ini"}
+FILTER_MODULES: Final = {"magnum": "moorage_auth.magnum_filter"}
+
 FACADE_REASONS: Final = {
     **dict.fromkeys(("aodh", "mistral"), "it creates its grants through the facade's trust API"),
-    **dict.fromkeys(("ironic", "magnum", "zaqar"), "its own code loads auth_token"),
+    **dict.fromkeys(("ironic", "zaqar"), "its own code loads auth_token"),
 }
 """Why a service cannot use the filter."""
 
