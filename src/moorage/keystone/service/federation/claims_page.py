@@ -1,7 +1,7 @@
 """The page on which a test login ends. It shows the user's own claims, and needs Apache's mod_lua.
 
 It lies below a provider's `auth` path, and so has the same access rules as a real login. kolla-ansible's own
-settings have no room for it, so a test login there ends on mod_auth_openidc's page of session information.
+settings cannot install the script, so a test login there ends on mod_auth_openidc's page of session information.
 """
 
 from __future__ import annotations
