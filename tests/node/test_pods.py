@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
 import uuid
+from contextlib import suppress
+from pathlib import Path
 
 import pytest
 from tests.node.support import FOREVER, container_status
@@ -346,12 +349,9 @@ def _runs_somewhere(command: tuple[str, ...]) -> bool:
 
 
 def _all_command_lines() -> bytes:
-    from pathlib import Path
-
+    # A glob would raise for a process that exits meanwhile.
     found = b""
-    for entry in Path("/proc").glob("[0-9]*/cmdline"):
-        try:
-            found += entry.read_bytes() + b"\n"
-        except OSError:
-            continue
+    for pid in filter(str.isdecimal, os.listdir("/proc")):
+        with suppress(OSError):
+            found += Path(f"/proc/{pid}/cmdline").read_bytes() + b"\n"
     return found
