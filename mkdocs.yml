@@ -91,6 +91,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/glance.md
       - Operate:
           - delegation/operations.md
+          - delegation/actors.md
           - delegation/storage.md
           - delegation/audit-log.md
           - delegation/rotate-secrets.md

@@ -7,11 +7,8 @@
   "storage" (dict "path" (print "/var/lib/moorage/store/" (.Values.delegationService.storeFile | default "delegation.db")))
   "delegation" (dict "audit_directory" "/var/lib/moorage/audit") }}
 {{- $config := deepCopy .Values.delegationService.config }}
-{{- if and (not (hasKey ($config.delegation | default dict) "cascade_app_cred")) (include "moorage.delegation.cascade" .) }}
-{{- $_ := set $fixed.delegation "cascade_app_cred" true }}
-{{- end }}
-{{- range $name, $initial := dict "audit_retention_days" 90 "grace_period" 3600 }}
-{{- $value := include "moorage.delegation.number" (list $ $name $initial) }}
+{{- range $name, $initial := dict "actor_labels" true "audit_retention_days" 90 "cascade_app_cred" true "grace_period" 3600 }}
+{{- $value := include "moorage.delegation.default" (list $ $name $initial) }}
 {{- if and $value (not (hasKey ($config.delegation | default dict) $name)) }}
 {{- $_ := set $fixed.delegation $name $value }}
 {{- end }}
@@ -26,27 +23,14 @@
 {{- end }}
 
 {{- /*
-Not empty if cascade_app_cred defaults to true: for a new service, and for one that has it on. Turning it on for any
-other could disable grants.
+The default of an option, given the context, its name and its value for a new service. An existing service keeps
+its value, so that an upgrade deletes no audit events, and changes neither tokens nor when grants are disabled.
 */}}
-{{- define "moorage.delegation.cascade" -}}
-{{- $current := lookup "v1" "ConfigMap" .Release.Namespace "moorage-delegation" }}
-{{- if $current }}
-{{- regexFind "(?m)^cascade_app_cred = true$" (dig "data" "delegation.conf" "" $current) }}
-{{- else }}
-{{- include "moorage.delegation.new" . }}
-{{- end }}
-{{- end }}
-
-{{- /*
-The default of a numeric option, given the context, its name and its value for a new service. An existing service keeps
-its value, so that an upgrade neither deletes audit events nor changes when grants are disabled.
-*/}}
-{{- define "moorage.delegation.number" -}}
+{{- define "moorage.delegation.default" -}}
 {{- $root := index . 0 }}
 {{- $current := lookup "v1" "ConfigMap" $root.Release.Namespace "moorage-delegation" }}
 {{- if $current }}
-{{- regexFind (printf "(?m)^%s = [0-9]+$" (index . 1)) (dig "data" "delegation.conf" "" $current) | regexFind "[0-9]+" }}
+{{- regexFind (printf "(?m)^%s = ([0-9]+|true)$" (index . 1)) (dig "data" "delegation.conf" "" $current) | regexFind "[^ ]+$" }}
 {{- else if include "moorage.delegation.new" $root }}
 {{- index . 2 }}
 {{- end }}

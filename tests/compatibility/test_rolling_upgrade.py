@@ -168,15 +168,43 @@ async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
     assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
 
 
-@releases_without_workloads
-async def test_an_older_restore_does_not_revive_a_workloads_grant(nodes, earlier, tmp_path):
+@pytest.mark.parametrize("earlier", ["681f8c6", "3939256"], indirect=True)
+async def test_older_nodes_refuse_a_limited_grant(nodes, earlier):
+    new, old = nodes
+    cluster = workloads.Issuer()
+    new.switch(ROOT)
+    old.switch(ROOT)
+    to_service = await new.grant(ALICE, services=["image"])
+    await workloads.grant(new, ALICE, cluster.grantee(), services=["image"])
+    await workloads.grant(new, ALICE, cluster.grantee())
+    await workloads.grant(new, ALICE, cluster.grantee("unlimited"))
+
+    old.restart(earlier)  # this runs its maintenance
+    await assert_nodes_agree(nodes, [], [])
+    assert (await workloads.log_in(old, ALICE.project_id, cluster, "unlimited")).status == 201
+    assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 401
+    assert (await old.redeem(to_service)).error == (400, "invalid_grant")
+    assert (await old.create_grant(ALICE, services=["image"])).error == (400, "invalid_request")
+    assert (await workloads.validate(old, await workloads.log_in(new, ALICE.project_id, cluster))).status == 404
+
+    old.restart(ROOT)
+    assert (await old.redeem(to_service)).claims["aud"] == ["openstack-apis:default:image"]
+    assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
+
+
+@pytest.mark.parametrize(
+    ("earlier", "services"),
+    [("1aa9512", None), ("c38b39f", None), ("681f8c6", ["image"]), ("3939256", ["image"])],
+    indirect=["earlier"],
+)
+async def test_an_older_restore_does_not_revive_a_grant_that_it_cannot_read(nodes, earlier, services, tmp_path):
     first, second = nodes
     cluster = workloads.Issuer()
     await second.grant(ALICE)  # release 0.2.0 starts its audit log only with an event, and a restore needs that log
     second.process.close()
     first.switch(ROOT)
-    revoked = await workloads.grant(first, ALICE, cluster.grantee())
-    await workloads.grant(first, ALICE, cluster.grantee("kept"))
+    revoked = await workloads.grant(first, ALICE, cluster.grantee(), services=services)
+    await workloads.grant(first, ALICE, cluster.grantee("kept"), services=services)
     first.run(ROOT, "backup", tmp_path / "backup")
     assert (await first.delete(revoked, token=ALICE.token)).status == 204
 

@@ -151,3 +151,13 @@ def test_a_new_service_gets_a_grace_period(render):
 async def test_an_upgrade_keeps_the_grace_period(create, render, line):
     await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
     assert render(option="grace_period") == line
+
+
+def test_a_new_service_gets_labels(render):
+    assert render(option="actor_labels") == "actor_labels = true"
+
+
+@pytest.mark.parametrize("line", [None, "actor_labels = true"])
+async def test_an_upgrade_keeps_the_labels_setting(create, render, line):
+    await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
+    assert render(option="actor_labels") == line

@@ -33,11 +33,19 @@ from .master_key import MasterKey
 from .master_key_rotation import rotate
 from .store.archive import Archive, read_archive, write_archive
 from .store.base import Store, Transaction, closing_store
-from .store.opening import FORMAT, FORMAT_KEY, RESTORING, connect, location, open_store
+from .store.opening import (
+    FORMAT,
+    FORMAT_KEY,
+    LIMITED_GRANTS_RESTORED_AT_KEY,
+    RESTORED_AT_KEY,
+    RESTORING,
+    connect,
+    location,
+    open_store,
+)
 from .tokens.keys import RETIREMENT_DELAY, KeyRepository, Keyring
 from .tokens.rotation import key_status
 
-RESTORED_AT_KEY: Final = "meta/restored_at"
 _NOT_COPIED: Final = (FORMAT_KEY, ROLLED_BACK_KEY, CHANGES, NODES, PROCESSES)
 """These describe the old store. The nodes of the new one register themselves."""
 _MAX_LISTED: Final = 5
@@ -111,7 +119,9 @@ async def restore_backup(
         event = Event("store.restore", None, where, details, change)
         await audit.record(event, "pending")
         await write(latest_change_entries(change))
-        await write({RESTORED_AT_KEY: b"%d" % time.time(), FORMAT_KEY: b"%d" % FORMAT})
+
+        now = b"%d" % time.time()
+        await write({RESTORED_AT_KEY: now, LIMITED_GRANTS_RESTORED_AT_KEY: now, FORMAT_KEY: b"%d" % FORMAT})
         audit.enqueue(event)
     return replayed
 

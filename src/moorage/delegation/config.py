@@ -182,6 +182,9 @@ class DelegationOptions(Section):
     """Allow grants to users of other domains."""
     ec2_credentials: bool = False
     """Allow services to create EC2 credentials under a grant."""
+    actor_labels: bool = False
+    """Add labels such as `actor:workload` to each token's roles, for the APIs' policies. Keystone roles named `actor:*`
+    are then never delegated. New installations turn this on."""
     audit_directory: LocalPath = Path("audit")
     """Directory of this node's audit log."""
     audit_mode: Literal["durable", "best_effort"] = "durable"

@@ -10,6 +10,8 @@ from .errors import ApiError, invalid_request
 from .identity.models import ImpliedRoles, Roles
 from .models import RoleReference
 
+LABEL_PREFIX: Final = "actor:"
+"""Starts the ID and the name of a label, which names the actor among a token's roles and confers nothing."""
 _API_SCOPE: Final = "openstack:api"
 """The scope that clients of keystone-rs send. It narrows nothing."""
 
@@ -28,6 +30,16 @@ def expand(role_ids: Iterable[str], implied: ImpliedRoles) -> set[str]:
 def effective_roles(delegated: Collection[str], live: Roles, ceiling: Collection[str]) -> Roles:
     """Intersect the delegated role IDs with the live roles and the client's ceiling, if it has one."""
     return {id: name for id, name in live.items() if id in delegated and (not ceiling or id in ceiling)}
+
+
+def imitates_label(role_name: str) -> bool:
+    """Policies compare role names in any case."""
+    return role_name.lower().startswith(LABEL_PREFIX)
+
+
+def without_imitations(roles: Roles) -> Roles:
+    """Drop the Keystone roles that a policy would take for labels."""
+    return {id: name for id, name in roles.items() if not imitates_label(name)}
 
 
 def to_scope(names: Iterable[str]) -> str:

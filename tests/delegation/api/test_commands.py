@@ -129,6 +129,7 @@ async def test_a_new_configuration_revokes_the_grants_of_a_deleted_credential(st
     flags += " --project-name service" if scope == "project" else ""
     await asyncio.to_thread(invoke, f"init {directory} --dev {flags}")
     config = load_config(directory / "delegation.conf")
+    assert config.delegation.actor_labels
     keystone = config.keystone.model_dump(include={"username", "project_name"})
     service = await start(keystone=keystone, delegation=config.delegation.model_dump(include={"cascade_app_cred"}))
     id, token = alice.application_credential(unrestricted=True)
@@ -206,3 +207,21 @@ def test_init_and_serve_start_a_service_even_while_keystone_is_down(tmp_path):
         assert requests.get(f"http://{public}/metrics").status_code == 404
         assert 'dependency="Keystone"' in requests.get(f"http://{monitoring}/metrics").text
         assert process.stop() == 0
+
+
+async def test_a_grant_is_limited_to_a_service(run, service, alice):
+    created = json.loads(await run(f"grant create {service.client_ids['heat']} --service image -o json", alice))
+
+    assert (await service.redeem(created)).claims["aud"] == ["openstack-apis:default:image"]
+    assert "image" in await run("grant list", alice)
+
+
+def test_check_names_a_role_that_imitates_a_label(cloud, tmp_path):
+    role_id = cloud.create("role", name="actor:robot")
+    asyncio.run(create_store(configure(tmp_path, cloud.url, delegation={"actor_labels": True})))
+
+    argv = [sys.executable, "-m", "moorage.cli", "delegation", "check"]
+    result = subprocess.run(argv, cwd=tmp_path, capture_output=True, text=True, check=True)
+    cloud.call("DELETE", f"/roles/{role_id}")
+
+    assert "'actor:robot'" in result.stderr

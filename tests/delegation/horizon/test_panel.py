@@ -70,6 +70,7 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
     assert await panel.rows() == {}
 
     await panel.fill_form("Create Grant", AS_TEXT, "member", description=MARKUP, expires_on=day)
+    await panel.page.locator("input[name=services][value=image]").check()
     assert AS_TEXT in await panel.page.locator(".modal p").inner_text()
     await panel.follow(panel.submit_button)
 
@@ -79,7 +80,7 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
         "Project": AS_TEXT,
         "Description and ID": f"{AS_TEXT}\n{grant_id}",
         "Acts For": user.name,
-        "Roles": "member",
+        "Roles": "member (only image)",
     }
     expected |= {"Expires": f"{day} 00:00 UTC", "Last Used": "Never", "Status": "Active"}
     assert expected.items() <= row.items()
@@ -88,6 +89,7 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
     assert row["Created"] == f"{(await service.ctx.grants.get(grant_id)).created_at:%Y-%m-%d %H:%M} UTC"
     grant = {"id": grant_id, "domain_id": "default"}
     assert (await service.redeem(grant))["scope"] == "member reader"
+    assert (await service.redeem(grant)).claims["aud"] == ["openstack-apis:default:image"]
 
     question = await panel.revoke(grant_id)
     assert grant_id in question

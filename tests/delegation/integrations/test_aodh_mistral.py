@@ -55,7 +55,7 @@ class Site:
         self.cloud = stack.enter_context(running_cloud(folder / "keystone"))
         self.database = stack.enter_context(mariadb(folder / "mariadb"))
         self.broker = stack.enter_context(rabbitmq(folder / "rabbitmq"))
-        self.config = configure(self.directory, self.cloud.url)
+        self.config = configure(self.directory, self.cloud.url, delegation={"actor_labels": True})
         self.public = self.config.oauth2.public_endpoint
         self.moorage("delegation", "init", str(self.directory))
         self.delegation = stack.enter_context(ExitStack())
@@ -186,7 +186,7 @@ def test_an_aodh_alarm_acts_under_a_grant(site, webhook):
             aodh.publish(name, owner.project_id)
             path, user_id, roles = webhook.calls.get(timeout=60)
             assert (path, user_id) == (f"/{name}", user.id)
-            assert sorted(roles.split(",")) == ["member", "reader"]
+            assert sorted(roles.split(",")) == ["actor:service", f"actor:service:{client_id}", "member", "reader"]
         assert site.redemptions() == {(owner.id, client_id)}
 
         owner.unassign("member")

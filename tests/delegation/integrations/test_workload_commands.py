@@ -109,3 +109,19 @@ async def test_manager_deletes_all_grants_of_a_name(service, team):
     assert (await log_in(service, team.first.project_id, cluster)).status == 401
     with pytest.raises(CommandError, match="no grant of 'csi'"):
         await run(service, team.manager, "delete --workload csi")
+
+
+async def test_limit_is_shown_inherited_and_compared(service, team, tmp_path):
+    cluster = Issuer()
+    unlimited = await grant(service, team.first, cluster.grantee())
+    create = f"create --workload csi {key_options(cluster, tmp_path)} -f json"
+
+    _, advice = await run(service, team.first, f"{create} --service image")
+    standby, _ = await run(service, team.second, create)
+    _, widening = await run(service, team.second, f"{create} --service compute")
+
+    assert f"{unlimited['id']} reaches every service" in advice
+    assert json.loads(standby)["services"] == ["image"]
+    assert "does not reach compute" in widening
+    assert (await run(service, team.first, "list --workload csi"))[0].count("image") == 2
+    assert "Services" not in (await run(service, team.first, "list -f json"))[0]

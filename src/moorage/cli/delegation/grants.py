@@ -77,6 +77,9 @@ def grant() -> None:
 @click.argument("grantee")
 @click.option("--user", "is_user", is_flag=True, help="GRANTEE is the name or ID of a user.")
 @click.option("--role", "roles", multiple=True, help="Name or ID of a role. Repeatable. Default: all allowed.")
+@click.option(
+    "--service", "services", metavar="TYPE", multiple=True, help="Limit it to this type of the catalog. Repeatable."
+)
 @click.option("--expires-in", callback=seconds, help="Lifetime, such as 720h.")
 @click.option(
     "--expiration", metavar="TIME", callback=_parse_expiration, help="Expiry, in UTC unless it has an offset."
@@ -94,6 +97,7 @@ def create(
     expiration: datetime | None,
     description: str | None,
     output: str,
+    services: tuple[str, ...] = (),
 ) -> None:
     """Grant roles on your current project.
 
@@ -114,6 +118,7 @@ def create(
         "grantee_user_id": cloud.lookup().user("GRANTEE", grantee) if is_user else None,
         "grantee_client_id": None if is_user else cloud.find_service(grantee)["client_id"],
         "roles": tuple({"id" if looks_like_id(role) else "name": role} for role in roles),
+        "services": services,
         "expires_at": expiration.isoformat() if expiration else None,
         "description": description,
     }
@@ -150,6 +155,8 @@ def list_grants(cloud: Cloud, received: bool, names: bool, output: str, **filter
     service_names = {service["client_id"]: service["display_name"] for service in services}
     if not (grants or received or cloud.is_system_scoped()):
         click.echo("note: only credentials with system scope list the grants of other projects and domains", err=True)
+
+    limits = {"SERVICES": lambda item: item.get("services", "all")}
     print_records(
         grants,
         output,
@@ -159,6 +166,7 @@ def list_grants(cloud: Cloud, received: bool, names: bool, output: str, **filter
             "GRANTEE": lambda item: _grantee(item["grantee"], service_names, keystone.user),
             "PROJECT": lambda item: keystone.project(item["target"]["project_id"]),
             "ROLES": itemgetter("roles"),
+            **(limits if any("services" in item for item in grants) else {}),
             "STATE": _state,
             "LAST REDEEMED": itemgetter("last_redeemed_at"),
             "DESCRIPTION": itemgetter("description"),

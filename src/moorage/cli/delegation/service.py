@@ -85,7 +85,12 @@ def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, 
             "trust_domain": flags["trust_domain"] or "dev.example",
             "workload_api_socket": flags["workload_api_socket"],
         },
-        "delegation": {"cascade_app_cred": "true", "audit_retention_days": 90, "grace_period": 3600},
+        "delegation": {
+            "cascade_app_cred": "true",
+            "audit_retention_days": 90,
+            "grace_period": 3600,
+            "actor_labels": "true",
+        },
     }
 
     if flags["workload_roles"]:

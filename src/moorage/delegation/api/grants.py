@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import datetime
 
 import orjson
@@ -11,8 +12,9 @@ from aiohttp import web
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.context import Context
-from moorage.delegation.errors import invalid_request
+from moorage.delegation.errors import Unavailable, invalid_request
 from moorage.delegation.grants import creation, models, operations
+from moorage.delegation.grants.limits import second_hop_warnings
 from moorage.delegation.grants.models import GrantCreateBody, GrantQuery, PausedReason
 from moorage.delegation.workloads.comparison import ComparisonBody, compare
 from moorage.delegation.workloads.models import WorkloadId
@@ -31,7 +33,8 @@ class Grant(models.Grant):
     membership_expires_at: datetime | None = None
     """The last known end of the federated group membership that a role depends on. The ETag does not cover it."""
     notice: str | None = None
-    """Text to show to the grantor. Both fields are absent unless a role depends on such a membership."""
+    """Text to show to the grantor: about such a membership, or services that a new limited grant may lack. Both fields
+    are absent unless they apply."""
 
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
@@ -42,6 +45,12 @@ async def create_grant(ctx: Context, request: web.Request) -> web.Response:
         raise invalid_request("Idempotency-Key: must be at most 255 ASCII characters")
     created = await creation.create_grant(ctx, await user(ctx, request), body.service_grant, key)
     [grant] = await _views(ctx, request, [created])
+
+    if created.services:
+        with suppress(Unavailable):  # the caller must learn that the grant exists
+            if warnings := list(second_hop_warnings(created.services, await ctx.keystone.service_types())):
+                grant["notice"] = ". ".join(filter(None, [grant.get("notice"), *warnings]))
+
     return json_response({"service_grant": grant}, 201, {"Location": grant["links"]["self"]})
 
 
@@ -106,6 +115,8 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
         view["paused_reason"] = paused.get(grant.id)
         view["grantee_name"] = names.get(grant.grantee_client_id or "")
         view["links"] = {"self": f"{url}/{grant.id}"}
+        if not grant.services:
+            del view["services"]
         if grant.workload:
             view["grantee_name"] = grant.workload.name
             view["links"]["workload"] = grant.workload.url(ctx.config.oauth2.public_endpoint)

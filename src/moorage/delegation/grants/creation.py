@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import time
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -14,7 +15,7 @@ from moorage.delegation.errors import ApiError, forbidden, invalid_request
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.identity.models import Access, Named
 from moorage.delegation.models import utcnow
-from moorage.delegation.roles import expand
+from moorage.delegation.roles import expand, without_imitations
 from moorage.delegation.store.base import Transaction
 from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId
 from moorage.delegation.workloads.rules import MAX_GRANTS_PER_NAME, build_grantee, within_ceiling
@@ -22,6 +23,7 @@ from moorage.delegation.workloads.rules import MAX_GRANTS_PER_NAME, build_grante
 from . import rules
 from .federation import read_federation
 from .lifecycle import disable_expired, may_grant_to_workloads
+from .limits import choose_services
 from .models import ClientGrantee, CreatedVia, Grant, GrantCreate, Grantee, Target, UserGrantee
 from .repository import enabled_counter, new_grant_id, project_counter
 
@@ -43,15 +45,19 @@ async def create_grant(
     now = utcnow()
     limits = await _expiry_limits(ctx, caller, grantee, policy, now)
     expires_at = rules.choose_expiry(request.expires_at, limits, now)
+    services = await choose_services(ctx, request, grantee)
 
     access = await ctx.keystone.access(caller.subject)
+    if ctx.config.delegation.actor_labels:
+        access = replace(access, roles=without_imitations(access.roles))
+
     if isinstance(grantee, WorkloadGrantee):
         roles = await _choose_workload_roles(ctx, caller, request, grantee, access)
     else:
         roles = rules.choose_roles(request.roles, caller, access, policy.max_role_ids, cap=cap_roles)
 
     grant = Grant(
-        id=new_grant_id(for_workload=request.grantee_workload is not None),
+        id=new_grant_id(for_workload=request.grantee_workload is not None, limited=bool(services)),
         domain_id=caller.user_domain_id,
         grantor_user_id=caller.user_id,
         grantee=grantee,
@@ -61,6 +67,7 @@ async def create_grant(
         project_name=access.project.name if access.project else None,
         expires_at=expires_at,
         roles=roles,
+        services=services,
         description=request.description,
         created_at=now,
         created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),

@@ -10,7 +10,7 @@ from pydantic.json_schema import SkipJsonSchema
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Named, UserOnProject
-from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference
+from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference, ServiceType
 from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId, WorkloadName, WorkloadRequest
 
 DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
@@ -107,6 +107,8 @@ class Grant(Record):
     target: Target
     project_domain_id: str
     roles: tuple[Named, ...]
+    services: tuple[str, ...] = ()
+    """The only service types that accept its tokens. The API omits this for a grant without such a limit."""
     expires_at: datetime | None
     description: str | None
     created_at: datetime
@@ -176,6 +178,8 @@ class Grant(Record):
             "roles": [role.name for role in self.roles],
         }
 
+        if self.services:
+            details["services"] = list(self.services)
         if isinstance(self.grantee, WorkloadGrantee):
             details["actor"]["workload"] = str(self.workload)
             details["workload"] = self.grantee.model_dump(include={"issuer", "subject", "claims"})
@@ -195,6 +199,10 @@ class GrantCreate(RequestBody):
         default=None, exclude=True
     )
     """The form of `roles` that keystone-rs takes."""
+    services: Annotated[tuple[ServiceType, ...], Field(min_length=1, max_length=16)] | None = Field(
+        default=None, exclude=True
+    )
+    """Limits the grant to these types of the catalog. Defaults to the limit of a workload's older grant, or to none."""
     expires_at: AwareDatetime | None = None
     """Defaults to the latest time allowed, or never."""
     description: Description | None = None
@@ -217,8 +225,10 @@ class GrantCreate(RequestBody):
         return self.model_copy(update={"roles": tuple(RoleReference(id=id) for id in self.role_ids), "role_ids": None})
 
     def fingerprint(self) -> bytes:
-        """Identify the request under an idempotency key. One without a workload keeps the bytes of older releases."""
-        return self.to_bytes() + (self.grantee_workload.to_bytes() if self.grantee_workload else b"")
+        """Identify the request under an idempotency key. One that older releases accept keeps their bytes."""
+        workload = self.grantee_workload.to_bytes() if self.grantee_workload else b""
+        services = " ".join(self.services or ()).encode()
+        return self.to_bytes() + workload + services
 
 
 class GrantCreateBody(RequestBody):

@@ -11,7 +11,8 @@ grant-cleanup/{client id}           deleted clients whose grants are not all mar
 workload/{project id}/{name}        the grants that a login of this workload considers
 
 For a grant to a workload, the record and index keys start with `workload-`. Nodes of 0.3.0 and earlier cannot parse
-such a grant, and never read those keys.
+such a grant, and never read those keys. For any grant that is limited to services, they start with `limited-`,
+because nodes of 0.5.0 and earlier would ignore the limit.
 """
 
 from __future__ import annotations
@@ -38,7 +39,9 @@ IN_GRACE: Final = "grant-grace/"
 _CLEANUP: Final = "grant-cleanup/"
 _WORKLOAD_ID_PREFIX: Final = "wl-"
 _WORKLOAD_SPACE: Final = "workload-"
-_SPACES: Final = ("", _WORKLOAD_SPACE)
+_LIMITED_ID_PREFIX: Final = "ltd-"
+_LIMITED_SPACE: Final = "limited-"
+_SPACES: Final = ("", _WORKLOAD_SPACE, _LIMITED_SPACE)
 
 
 class _WorkloadGrants(Record):
@@ -48,11 +51,15 @@ class _WorkloadGrants(Record):
     """Lets a login report why it is refused."""
 
 
-def new_grant_id(*, for_workload: bool) -> str:
-    return (_WORKLOAD_ID_PREFIX if for_workload else "") + uuid.uuid4().hex
+def new_grant_id(*, for_workload: bool, limited: bool = False) -> str:
+    grantee_prefix = _WORKLOAD_ID_PREFIX if for_workload else ""
+    limit_prefix = _LIMITED_ID_PREFIX if limited else ""
+    return grantee_prefix + limit_prefix + uuid.uuid4().hex
 
 
 def _space(grant_id: str) -> str:
+    if grant_id.removeprefix(_WORKLOAD_ID_PREFIX).startswith(_LIMITED_ID_PREFIX):
+        return _LIMITED_SPACE
     return _WORKLOAD_SPACE if grant_id.startswith(_WORKLOAD_ID_PREFIX) else ""
 
 
@@ -148,8 +155,9 @@ class GrantRepository:
                     yield grant
 
     async def to_workloads(self) -> AsyncIterator[Grant]:
-        async for entry in iterate(self._store, _WORKLOAD_SPACE + ALL_GRANTS):
-            yield Grant.model_validate_json(entry.value)
+        for space in _SPACES:
+            async for entry in iterate(self._store, space + ALL_GRANTS + _WORKLOAD_ID_PREFIX):
+                yield Grant.model_validate_json(entry.value)
 
     async def of_workload(self, workload: WorkloadId) -> list[Grant]:
         """Return a workload's enabled grants, oldest first, and then the one that was disabled last."""

@@ -104,6 +104,9 @@ class Keystone:
         path = f"/users/{quoted(user_id)}/application_credentials"
         return self._find(ApplicationCredential, path, "application_credential", credential_id)
 
+    async def service_types(self) -> set[str]:
+        return {service.type for service in await self.services.get() if service.enabled}
+
     async def roles(self, domain_id: str | None = None) -> list[Role]:
         """List the global roles, or a domain's own."""
         return await self._pages(Role, "roles", {"domain_id": domain_id} if domain_id else {})

@@ -17,6 +17,9 @@ FORMAT: Final = 1
 FORMAT_KEY: Final = "meta/format"
 RESTORING: Final = b"restoring"
 """The value of `FORMAT_KEY` until a restore has finished."""
+RESTORED_AT_KEY: Final = "meta/restored_at"
+LIMITED_GRANTS_RESTORED_AT_KEY: Final = "meta/limited_grants_restored_at"
+"""The same time, which only releases that know limited grants write."""
 
 
 async def open_store(options: StorageOptions, *, create: bool = False) -> Store:

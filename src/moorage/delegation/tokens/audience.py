@@ -33,19 +33,22 @@ def covers(audience: Collection[str], service_types: Iterable[str]) -> bool:
     return not audience or not set(map(_official, audience)).isdisjoint(map(_official, service_types))
 
 
-def narrow_audience(requested: Sequence[str], catalog: Collection[str], current: Sequence[str] = ()) -> list[str]:
+def narrow_audience(
+    requested: Sequence[str], catalog: Collection[str], current: Sequence[str] = (), field: str = "audience"
+) -> list[str]:
     """Return the requested types as the catalog spells them. They must lie within the `current` audience."""
     aliases = {_official(name): name for name in sorted(catalog)}
     chosen = set()
     for name in requested:
         registered = name if name in catalog else aliases.get(_official(name))
         if registered is None:
-            raise ApiError(400, "invalid_target", f"audience: {name} is not a service type in the catalog")
+            problem = f"{name} is not a service type in the catalog; choose from {' '.join(sorted(current or catalog))}"
+            raise ApiError(400, "invalid_target", f"{field}: {problem}")
         if current and registered not in current:
             # The catalog may list a service under several names. Keep the name that the token already has.
             registered = next((held for held in current if _official(held) == _official(name)), None)
         if registered is None:
-            raise ApiError(400, "invalid_target", f"audience: cannot be widened; choose from {' '.join(current)}")
+            raise ApiError(400, "invalid_target", f"{field}: cannot be widened; choose from {' '.join(current)}")
         chosen.add(registered)
     return sorted(chosen or current)
 

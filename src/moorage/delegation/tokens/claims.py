@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import ConfigDict, Field, model_validator
@@ -10,6 +11,7 @@ from pydantic import ConfigDict, Field, model_validator
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Access, Named, Roles, UserOnProject
 from moorage.delegation.models import Record
+from moorage.delegation.roles import LABEL_PREFIX
 
 _CONTROL: Final = re.compile(r"[\x00-\x1f\x7f]")
 
@@ -27,6 +29,15 @@ class Actor(Record):
     client_id: str | None = None
     sub_type: Literal["spiffe", "user_id", "workload"]
     sub: str
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """No label has a workload's name, because any member can choose it."""
+        if self.sub_type == "spiffe":
+            return f"{LABEL_PREFIX}service", f"{LABEL_PREFIX}service:{self.client_id}"
+        if self.sub_type == "workload":
+            return (f"{LABEL_PREFIX}workload",)
+        return (f"{LABEL_PREFIX}user",)
 
 
 class GrantContext(Record):
@@ -62,11 +73,11 @@ class OpenStackContext(Record):
     roles: list[str]
 
     @classmethod
-    def from_access(cls, access: Access) -> Self:
+    def from_access(cls, access: Access, labels: Sequence[str] = ()) -> Self:
         if not (access.user and access.user_domain and access.project and access.project_domain):
             raise ValueError("a token needs an existing user and project")
-        roles = access.roles
-        ordered = sorted(roles, key=roles.__getitem__)
+        roles = {**access.roles, **{label: label for label in labels}}
+        ordered = [*sorted(access.roles, key=roles.__getitem__), *labels]
         return cls.model_validate(
             {
                 "user_id": access.user.id,
@@ -122,7 +133,13 @@ class Claims(Record):
 
     @property
     def roles(self) -> Roles:
-        return {role.id: role.name for role in self.openstack_context.scope_roles}
+        """The token's authority, which excludes its labels."""
+        listed = self.openstack_context.scope_roles
+        return {role.id: role.name for role in listed if not role.id.startswith(LABEL_PREFIX)}
+
+    @property
+    def has_labels(self) -> bool:
+        return len(self.roles) < len(self.openstack_context.scope_roles)
 
     @property
     def workload(self) -> str | None:
@@ -147,7 +164,7 @@ class Claims(Record):
             "grantor_user_id": self.sub,
             "actor": self.actor_details(),
             "delegated_project_id": self.openstack_context.project_id,
-            "roles": self.openstack_context.roles,
+            "roles": list(self.roles.values()),
             "jti": self.jti,
             "aud": self.aud,
         }

@@ -14,6 +14,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable, invalid_grant
 from moorage.delegation.grants import rules
 from moorage.delegation.grants.lifecycle import granted_access
+from moorage.delegation.grants.limits import check_restore
 from moorage.delegation.grants.models import Grant
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.models import utcnow
@@ -61,12 +62,14 @@ async def authorize_grant(
     access = await granted_access(ctx, grant, ceiling)
     if isinstance(access, rules.Refusal):
         raise access.error()
+    if grant.services:
+        await check_restore(ctx, grant)
     return Authorization(
         access=replace(access, roles=narrow_roles(access.roles, request.scope, request.role_ids)),
         actor=actor,
         delegation=GrantContext(grant_id=grant.id, delegated_project_id=grant.target.project_id),
         methods=(),
-        audience=await resolve_audience(ctx, request.audience),
+        audience=await resolve_audience(ctx, request.audience, grant.services),
         deadlines=[grant.expires_at.timestamp()] if grant.expires_at else [],
         grant_version=grant.version,
     )
@@ -92,8 +95,7 @@ async def issue_for_grant(
 async def resolve_audience(ctx: Context, requested: Sequence[str], current: Sequence[str] = ()) -> Sequence[str]:
     if not requested:
         return current
-    catalog = {service.type for service in await ctx.keystone.services.get() if service.enabled}
-    return narrow_audience(requested, catalog, current)
+    return narrow_audience(requested, await ctx.keystone.service_types(), current)
 
 
 def _unknown_grant() -> ApiError:

@@ -6,7 +6,7 @@ import re
 import time
 import uuid
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 import orjson
@@ -19,7 +19,7 @@ from moorage.delegation.errors import ApiError, invalid_grant
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.identity.models import Access
 from moorage.delegation.models import ID_PATTERN
-from moorage.delegation.roles import to_scope
+from moorage.delegation.roles import LABEL_PREFIX, to_scope, without_imitations
 
 from .audience import audience_claim, parse_audience
 from .claims import Actor, Claims, ExchangeContext, GrantContext, OpenStackContext
@@ -62,8 +62,14 @@ async def issue(
     ctx: Context, authorization: Authorization, event_name: str, initiator: Caller, target_id: str
 ) -> IssuedToken:
     """Sign a token with the key of the user's domain, and audit it before anyone can use it."""
-    scope = OpenStackContext.from_access(authorization.access)
     options = ctx.config.delegation
+    access = authorization.access
+    if options.actor_labels:
+        access = replace(access, roles=without_imitations(access.roles))
+        if not access.roles:
+            raise ApiError(400, "invalid_scope", f"scope: roles named {LABEL_PREFIX}* are never delegated; use others")
+
+    scope = OpenStackContext.from_access(access, authorization.actor.labels if options.actor_labels else ())
     keyring = await ctx.keys.ensure(scope.user_domain_id)
 
     now = int(time.time())
@@ -83,7 +89,7 @@ async def issue(
         jti=str(uuid.uuid4()),
         amr=sorted({*authorization.methods, authorization.delegation.auth_method}),
         token_use="access",  # noqa: S106
-        scope=to_scope(scope.roles),
+        scope=to_scope(sorted(access.roles.values())),
         grant_version=authorization.grant_version,
         delegation_context=authorization.delegation,
         openstack_context=scope,
@@ -96,7 +102,7 @@ async def issue(
         raise ApiError(
             400,
             "invalid_scope",
-            f"scope: a token with these {len(scope.roles)} roles would have {len(text)} bytes, and web servers refuse"
+            f"scope: a token with these {len(access.roles)} roles would have {len(text)} bytes, and web servers refuse"
             f" more than {MAX_TOKEN_BYTES}; name fewer roles in scope, or lower the service's role ceiling",
         )
 

@@ -14,7 +14,7 @@ from moorage.delegation.grants.lifecycle import granted_access
 from moorage.delegation.grants.rules import Refusal
 from moorage.delegation.identity.caller import AuthType, Caller, caller_from_keystone
 from moorage.delegation.identity.models import Access
-from moorage.delegation.roles import effective_roles, to_scope
+from moorage.delegation.roles import effective_roles, to_scope, without_imitations
 
 from .audience import covers, parse_audience
 from .chains import chain_access, chain_from_claims
@@ -48,11 +48,16 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
 
     # Keep the signed names: a role that was renamed since must not gain meaning.
     roles = effective_roles(access.roles, claims.roles, client.policy.max_role_ids if client else ())
+
+    # While nodes differ in the setting, losing a label would let the actor past a policy's rule.
+    is_labeled = ctx.config.delegation.actor_labels or claims.has_labels
+    if is_labeled:
+        roles = without_imitations(roles)
     if not roles:
         raise InvalidToken("the user no longer has the token's roles")
 
-    scope = OpenStackContext.from_access(replace(access, roles=roles))
-    return claims.model_copy(update={"openstack_context": scope, "scope": to_scope(scope.roles)})
+    scope = OpenStackContext.from_access(replace(access, roles=roles), claims.act.labels if is_labeled else ())
+    return claims.model_copy(update={"openstack_context": scope, "scope": to_scope(sorted(roles.values()))})
 
 
 async def _check_actor(ctx: Context, claims: Claims) -> Client | None:

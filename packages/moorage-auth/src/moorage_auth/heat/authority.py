@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -32,6 +33,11 @@ class Problem:
         )
 
 
+def without_labels(role_names: Iterable[str]) -> frozenset[str]:
+    """Only a delegated token has the actor's labels among its roles, and they confer nothing."""
+    return frozenset(name for name in role_names if not name.lower().startswith("actor:"))
+
+
 def stored_trust_id(context: Any, stack: Any) -> str | None:
     """The trust ID or grant reference of a stack's database record."""
     credential = stored_credential(context, stack)
@@ -55,7 +61,7 @@ def redeem_grant(trust_id: str) -> frozenset[str] | Problem:
     SHARED.forget(plugin.reference)
     context = _context(trust_id)
     try:
-        return frozenset(context.auth_plugin.get_access(delegation_session(context)).role_names)
+        return without_labels(context.auth_plugin.get_access(delegation_session(context)).role_names)
     except Unavailable:
         raise
     except HttpError as refusal:

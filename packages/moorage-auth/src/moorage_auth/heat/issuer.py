@@ -16,7 +16,7 @@ from moorage_auth.exceptions import Unavailable
 from moorage_auth.reference import GrantReference
 from moorage_auth.transport import Json
 
-from .authority import Problem, application_credential_of, redeem_grant
+from .authority import Problem, application_credential_of, redeem_grant, without_labels
 from .choice import Credential, Lifetime, Refused, Request
 from .errors import reason
 from .options import CONF, grant_client, trustee
@@ -43,7 +43,7 @@ class HeatIssuer:
         return Request(
             user_id=self._user_id,
             project_id=self._project_id,
-            roles=frozenset(CONF.trusts_delegated_roles or self._context.roles),
+            roles=without_labels(CONF.trusts_delegated_roles or self._context.roles),
             use_grants=is_chosen and not options.return_to_trusts,
             drop_roles=options.drop_roles,
             obstacles=tuple(obstacles),
@@ -87,7 +87,7 @@ class HeatIssuer:
 
         try:
             with _attempt("redeem a trust"):
-                return frozenset(self.context_of(credential).auth_plugin.get_access(self._session).role_names)
+                return without_labels(self.context_of(credential).auth_plugin.get_access(self._session).role_names)
         except Refused:
             # A wrong trustee password says nothing about the trust.
             return None if self._can_trustee_log_in() else frozenset()

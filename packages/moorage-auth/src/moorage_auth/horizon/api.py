@@ -29,6 +29,7 @@ _FIELD_LABELS: Final = {
     "grantee_client_id": gettext_lazy("Service"),
     "project_id": gettext_lazy("Project"),
     "roles": gettext_lazy("Roles"),
+    "services": gettext_lazy("Limit to APIs"),
     "status": gettext_lazy("Status"),
 }
 _log = logging.getLogger(__name__)

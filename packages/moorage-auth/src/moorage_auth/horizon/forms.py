@@ -50,6 +50,12 @@ class ServiceForm(forms.SelfHandlingForm):
 class CreateGrantForm(ServiceForm):
     feature = "service_grants"
     roles = forms.MultipleChoiceField(label=_("Roles"), widget=forms.CheckboxSelectMultiple)
+    services = forms.MultipleChoiceField(
+        label=_("Limit to APIs"),
+        widget=forms.CheckboxSelectMultiple,
+        required=False,
+        help_text=_("Other APIs refuse the grant's tokens. Without a choice, the grant reaches all of them."),
+    )
     expires_on = forms.DateField(
         label=_("Expiration Date"),
         widget=forms.DateInput(attrs={"type": "date"}, format="%Y-%m-%d"),
@@ -65,6 +71,9 @@ class CreateGrantForm(ServiceForm):
         offered = {name for names in self.roles_by_service.values() for name in names}
         self.fields["roles"].choices = [(name, name) for name in sorted(offered)]
         self.fields["project_id"].initial = request.user.project_id
+
+        service_types = {service["type"] for service in request.user.service_catalog}
+        self.fields["services"].choices = [(name, name) for name in sorted(service_types)]
 
     def load(self, delegation: Client) -> None:
         services = [service for service in delegation.services() if service[self.feature]]
@@ -106,6 +115,7 @@ class CreateGrantForm(ServiceForm):
             grantee_client_id=data["service"],
             project_id=data["project_id"],
             roles=[{"name": name} for name in data["roles"]],
+            services=data.get("services") or None,
             expires_at=day and timezone.make_aware(datetime.combine(day, time())).isoformat(),
             description=data["description"] or None,
         )

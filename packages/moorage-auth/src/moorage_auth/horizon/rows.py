@@ -69,7 +69,7 @@ class GrantRow:
             service=service,
             project=names.get(project) or grant.get("project_name") or project,
             user=names.get(grant["grantor_user_id"]) or grant.get("grantor_name") or grant["grantor_user_id"],
-            roles=", ".join(role["name"] for role in grant["roles"]),
+            roles=_roles_and_limit(grant),
             description=grant["description"],
             expires_at=expires_at,
             last_used_at=parse_datetime(grant["last_redeemed_at"] or ""),
@@ -86,6 +86,13 @@ class GrantRow:
         """How Horizon's confirmation and messages refer to the grant."""
         name = str(_("%(service)s on %(project)s, grant %(id)s") % vars(self))
         return f"{self.description}: {name}" if self.description else name
+
+
+def _roles_and_limit(grant: Json) -> str:
+    roles = ", ".join(role["name"] for role in grant["roles"])
+    if "services" not in grant:
+        return roles
+    return str(_("%(roles)s (only %(services)s)") % {"roles": roles, "services": ", ".join(grant["services"])})
 
 
 def _status(grant: Json, expires_at: datetime | None) -> str:

@@ -111,6 +111,7 @@ def _fields(grant: Json, service_names: dict[str, str]) -> Json:
         "grantee_type": grant["grantee"]["type"],
         "project_id": grant["target"]["project_id"],
         "roles": ListColumn([role["name"] for role in grant["roles"]]),
+        **({"services": ListColumn(grant["services"])} if "services" in grant else {}),
         **{name: grant.get(name) for name in copied},
         **(_workload_fields(grant, workload) if workload else {}),
         **({"membership_expires_at": grant["membership_expires_at"]} if "membership_expires_at" in grant else {}),
@@ -162,6 +163,14 @@ class CreateGrant(command.ShowOne):
             " within those of a workload's older grant)",
         )
         parser.add_argument(
+            "--service",
+            dest="services",
+            metavar="<type>",
+            action="append",
+            help="Limit the grant to this type of the catalog, such as compute (repeat for several; default: the limit"
+            " of a workload's older grant, or all services)",
+        )
+        parser.add_argument(
             "--expiration",
             metavar="<time>",
             type=_expiration,
@@ -185,6 +194,7 @@ class CreateGrant(command.ShowOne):
                 grantee_workload=workload,
                 project_id=project_id,
                 roles=[{"id" if looks_like_id(role) else "name": role} for role in parsed_args.role] or None,
+                services=getattr(parsed_args, "services", None),
                 expires_at=parsed_args.expiration,
                 description=parsed_args.description,
             )
@@ -253,8 +263,9 @@ class ListGrants(command.Lister):
             grants = (grant for grant in grants if parsed_args.key_id in _key_ids(grant))
 
         names = _service_names(client)
-        rows = (_fields(grant, names) | _summary(grant) for grant in grants)
-        return _table(_list_columns(parsed_args), rows)
+        rows = [_fields(grant, names) | _summary(grant) for grant in grants]
+        columns = _list_columns(parsed_args, has_limits=any("services" in row for row in rows))
+        return _table(columns, ({"services": ListColumn(["all"])} | row for row in rows))
 
 
 def _summary(grant: Json) -> Json:
@@ -268,13 +279,14 @@ def _summary(grant: Json) -> Json:
     return {"grantor": printable(grant.get("grantor_name") or grant["grantor_user_id"]), "status": status}
 
 
-def _list_columns(arguments: argparse.Namespace) -> list[str]:
+def _list_columns(arguments: argparse.Namespace, *, has_limits: bool) -> list[str]:
     # Scripts choose a format or columns, and rely on the full set.
     is_default_table = arguments.formatter == "table" and not (arguments.columns or arguments.sort_columns)
+    limits = ["Services"] if is_default_table and has_limits else []
     if arguments.workload and is_default_table and not arguments.long:
-        return ["ID", "Grantor", "Roles", "Status", "Created At"]
+        return ["ID", "Grantor", "Roles", *limits, "Status", "Created At"]
 
-    columns = ["ID", "Grantee", "Project ID", "Roles", "Enabled", "Expires At"]
+    columns = ["ID", "Grantee", "Project ID", "Roles", *limits, "Enabled", "Expires At"]
     if arguments.long:
         columns += ["Grantor User ID", "Description", "Disabled Reason", "Last Redeemed At", "Paused Reason"]
         columns += ["Grantee Type", "Issuer", "Subject"]
@@ -284,7 +296,7 @@ def _list_columns(arguments: argparse.Namespace) -> list[str]:
         columns += ["Claims", "Key IDs", "Created At"]
 
     requested = {name.lower() for name in (*arguments.columns, *arguments.sort_columns)}
-    return columns + [name for name in ("Grantor", "Status") if name.lower() in requested]
+    return columns + [name for name in ("Grantor", "Status", "Services") if name.lower() in requested]
 
 
 class ShowGrant(command.ShowOne):

@@ -98,7 +98,7 @@ def older_grants(grants: list[Json], new: Json) -> str:
 
     lines = ["The workload has older grants. The new one is used only for tokens that none of them can serve:"]
     lines += map(_describe, grants)
-    lines.append("To change the workload's roles, grant with --role, and delete them.")
+    lines.append("To change the workload's roles or services, grant with --role or --service, and delete them.")
     lines += (warning for grant in grants for warning in _compare(grant, new))
     return "\n" + "\n".join(lines) + "\n"
 
@@ -113,6 +113,11 @@ def _compare(older: Json, new: Json) -> Iterator[str]:
 
     if added := [role["name"] for role in new["roles"] if role["id"] not in older["role_ids"]]:
         yield f"Warning: {older['id']} does not name {', '.join(added)}, so a takeover may widen the workload's roles."
+
+    if "services" in new and "services" not in older:
+        yield f"Warning: {older['id']} reaches every service, so the limit applies only once that grant is deleted."
+    elif added := [name for name in new.get("services", ()) if name not in older["services"]]:
+        yield f"Warning: {older['id']} does not reach {', '.join(added)}, so a takeover widens the workload's services."
 
 
 def _issuer_options(grantee: Json) -> str:
@@ -152,4 +157,5 @@ def _describe(grant: Json) -> str:
     paused = f", paused ({grant['paused_reason']})" if grant["paused_reason"] else ""
     name = f" ({grant['grantor_name']!r})" if grant.get("grantor_name") else ""
     roles = ", ".join(role["name"] for role in grant["roles"])
-    return f"  {grant['id']} from user {grant['grantor_user_id']}{name} with {roles}{paused}"
+    limit = f" for {', '.join(grant['services'])}" if "services" in grant else ""
+    return f"  {grant['id']} from user {grant['grantor_user_id']}{name} with {roles}{limit}{paused}"
