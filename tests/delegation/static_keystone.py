@@ -9,7 +9,7 @@ from moorage.delegation.models import utcnow
 
 DOMAIN = Domain(id="default", name="Default", enabled=True)
 ROLES = ("admin", "member", "reader", "operator")
-SERVICE_TYPES = ("image", "compute", "network")
+SERVICE_TYPES = ("image", "compute", "network", "object-store")
 STATIC_CLOUD = SimpleNamespace(url="http://keystone.invalid", system_token="system")
 
 
