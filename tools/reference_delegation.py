@@ -29,6 +29,7 @@ def endpoints() -> Iterator[str]:
 def configuration() -> Iterator[str]:
     yield "# Delegation configuration\n"
     yield "The file is in INI format. Paths are relative to it, lists are comma-separated, and an empty value means unset. Quotes around a whole value are removed."
+    yield "An option that lists no default is unset."
     for section, model in section_models().items():
         yield f"\n## [{section}]"
         if model.__doc__:
@@ -36,7 +37,10 @@ def configuration() -> Iterator[str]:
         for name, option in model.model_fields.items():
             yield f"\n### `{name}`\n"
             yield f"{' '.join(option.description.split())}\n"
-            yield "- **Required**" if option.is_required() else f"- Default: {_value(option.default) or 'unset'}"
+            if option.is_required():
+                yield "- **Required**"
+            elif default := _value(option.default):
+                yield f"- Default: {default}"
             if allowed := _allowed(option):
                 yield f"- Allowed: {allowed}"
 

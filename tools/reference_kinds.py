@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -19,12 +19,34 @@ NOTES = Path(__file__).with_name("reference_notes")
 """Handwritten sections that end the page of the same name. Their links are relative to docs/reference."""
 COMMON_PAGE = "common-fields.md"
 _COMMON = {
-    "Secret reference": "spec.adminCredential.applicationCredentialSecretRef",
-    "Password reference": "spec.adminCredential.passwordSecretRef",
-    "CA bundle reference": "spec.caBundleSecretRef",
-    "Condition": "status.conditions",
+    "Condition": "Keystone.status.conditions",
+    "Health": "Keystone.status.health",
+    "Health check": "Keystone.status.health.checks",
+    "Held change": "Keystone.status.heldChange",
+    "Objection": "Keystone.status.heldChange.objections",
+    "Object reference": "Keystone.spec.targetClusterRef",
+    "Secret reference": "ExternalKeystone.spec.adminCredential.applicationCredentialSecretRef",
+    "Password reference": "ExternalKeystone.spec.adminCredential.passwordSecretRef",
+    "CA bundle reference": "ExternalKeystone.spec.caBundleSecretRef",
+    "Label selector": "PocketIDAPI.spec.instanceSelector",
+    "Label expression": "PocketIDAPI.spec.instanceSelector.matchExpressions",
 }
-"""The objects on COMMON_PAGE, each with a field of ExternalKeystone that has its schema."""
+"""The objects on COMMON_PAGE, each with a field that has its schema."""
+_COMMON_STATUS = ("conditions", "health", "lastHandledReconcileAt", "observedGeneration")
+_COMMON_COLUMNS = ("Ready", "Health", "Age")
+_BOOKKEEPING = {
+    "Health": {"reached", "refusals"},
+    "status.backupTarget": {"uid", "generation", "rejections"},
+    "status.adoption": {"provider"},
+    "status": {
+        *("accepted", "adminLogin", "applied", "directoryRejection", "domainConfig", "domainLost", "rejections"),
+        *("rejectedCredential", "upgradeRequires"),
+        *("awaitedID", "clientSecret", "clientSecretSourceVersion", "credentials", "groupsVanished", "moving"),
+        *("initialSecretPending", "managedAPIKeyIDs", "managedAPIPermissionIDs", "managedAPIs", "pendingAPIKeyMark"),
+        *("resolvedReferences", "scimGeneration", "unproven"),
+    },
+}
+"""The fields of each table in which controllers keep their own records. Pages only name them."""
 _BOUNDS = {
     "minLength": "minimum length",
     "maxLength": "maximum length",
@@ -38,25 +60,37 @@ _BOUNDS = {
 _CODE_OR_MARKUP = re.compile(r"(`[^`]*`)|([<*])")
 
 
-def page(kind: Any) -> Iterator[str]:
+def pages() -> dict[str, list[str]]:
+    """An object that several kinds have is described on the first page that needs it."""
+    links = {_shape(_common_object(path)): f"{COMMON_PAGE}#{_anchor(title)}" for title, path in _COMMON.items()}
+    contents = {COMMON_PAGE: list(_common_page(links))}
+    for kind in KINDS:
+        name = f"{kind.kind.lower()}.md"
+        contents[name] = list(_page(kind, links))
+        links = {shape: name + link if link.startswith("#") else link for shape, link in links.items()}
+    return contents
+
+
+def _page(kind: Any, links: dict[str, str]) -> Iterator[str]:
     schema = kind.schema()
     yield f"# {kind.kind}\n"
     yield f"{_text(kind.doc)}\n"
     yield "## Example\n"
     yield f"```yaml\n{_example(kind)}\n```\n"
-    yield f"`moorage init {kind.kind}` prints this, with any Secrets that it needs. The resource is namespaced, and its plural is `{kind.plural}`.\n"
+    yield f"Its plural is `{kind.plural}`. See also [what all kinds have in common]({COMMON_PAGE}).\n"
 
-    links = {_shape(node): f"{COMMON_PAGE}#{_anchor(title)}" for title, node in _common_objects().items()}
-    for part in ("spec", "status"):
-        node = schema["properties"][part]
-        yield f"## {part.title()}\n"
-        if rules := [*(_rules(schema) if part == "spec" else ()), *_rules(node)]:
-            yield "".join(f"- {rule}\n" for rule in rules)
-        yield from _fields(node, part, links)
+    yield "## Spec\n"
+    yield from _fields(schema["properties"]["spec"], "spec", links, _rules(schema))
+
+    status = schema["properties"]["status"]["properties"]
+    own = {name: node for name, node in status.items() if name not in _COMMON_STATUS}
+    yield "## Status\n"
+    yield f"Besides the [common fields]({COMMON_PAGE}#status):\n"
+    yield from _fields({"properties": own}, "status", links)
+
     system = next(system for system in SYSTEMS if kind.kind in system.folders)
     yield from _reasons_and_events(system.module(kind.kind, "report"))
-    yield "## Printed columns\n"
-    yield from (f"- {column.name}: `{column.json_path}`" for column in kind.columns)
+    yield from _columns(column for column in kind.columns if column.name not in _COMMON_COLUMNS)
 
     notes = NOTES / f"{kind.kind.lower()}.md"
     if notes.exists():
@@ -69,25 +103,45 @@ def _example(kind: Any) -> str:
     return next(document for document in documents if f"\nkind: {kind.kind}\n" in document).strip()
 
 
-def common_page() -> Iterator[str]:
+def _columns(columns: Iterable[Any]) -> Iterator[str]:
+    yield "## Printed columns\n"
+    yield from (f"- {column.name}: `{column.json_path}`" for column in columns)
+
+
+def _common_page(links: dict[str, str]) -> Iterator[str]:
     yield "# Common fields\n"
-    yield "These objects have the same fields wherever a resource's page links to them.\n"
-    for title, node in _common_objects().items():
+    yield "Every kind is namespaced. `moorage init KIND` prints its example, with any Secrets that it needs."
+    yield "Integers have 32 bits unless a field names another format.\n"
+    yield "Controllers keep their own records in *bookkeeping fields*, which these pages only name."
+    yield "`moorage explain KIND.status.FIELD` describes them.\n"
+
+    status = {name: _common_object("Keystone.status")["properties"][name] for name in _COMMON_STATUS}
+    yield "## Status\n"
+    yield from _fields({"properties": status}, "status", links)
+
+    for title, path in _COMMON.items():
         yield f"## {title}\n"
-        yield from _fields(node, title, {})
+        yield from _fields(_common_object(path), title, links)
+
+    yield from _columns(column for column in KINDS[0].columns if column.name in _COMMON_COLUMNS)
 
 
-@cache
-def _common_objects() -> dict[str, dict[str, Any]]:
-    kind = next(kind for kind in KINDS if kind.kind == "ExternalKeystone")
-    return {title: _element(find(kind.kind, kind.schema(), path.split(".")).node) for title, path in _COMMON.items()}
+def _common_object(path: str) -> dict[str, Any]:
+    name, *fields = path.split(".")
+    kind = next(kind for kind in KINDS if kind.kind == name)
+    return _element(find(name, kind.schema(), fields).node)
 
 
-def _fields(node: dict[str, Any], path: str, links: dict[str, str]) -> Iterator[str]:
+def _fields(node: dict[str, Any], path: str, links: dict[str, str], rules: Iterable[str] = ()) -> Iterator[str]:
     """Describe an object, and then the objects in it. `links` locates the table of each shape, so that none repeats."""
     nested = {}
+    bookkeeping = []
     yield "| Field | Type | Description |\n|---|---|---|"
     for name, child in node["properties"].items():
+        if name in _BOOKKEEPING.get(path, ()):
+            bookkeeping.append(f"`{name}`")
+            continue
+
         shape = _shape(_element(child))
         if shape and shape not in links:
             child_path = f"{path}.{name}{'[]' if 'items' in child else ''}"
@@ -96,8 +150,13 @@ def _fields(node: dict[str, Any], path: str, links: dict[str, str]) -> Iterator[
         yield _row(name, child, links.get(shape), is_required=name in node.get("required", ()))
     yield ""
 
-    if patterns := "".join(_patterns(node)):
-        yield patterns
+    if bookkeeping:
+        yield f"Bookkeeping fields: {', '.join(bookkeeping)}\n"
+
+    shared_rules = _rules_by_shape().get(_shape(node), ())
+    if notes := [*(f"- {rule}\n" for rule in _merge([*rules, *shared_rules])), *_patterns(node)]:
+        yield "Validation:\n"
+        yield "".join(notes)
 
     # Only top-level objects get the heading level that the table of contents lists.
     for child_path, child in nested.items():
@@ -127,7 +186,13 @@ def _row(name: str, node: dict[str, Any], link: str | None, *, is_required: bool
     lines = [_text(node.get("description", ""))]
     if "default" in node:
         lines.append(f"Default: `{json.dumps(node['default'])}`")
-    lines += [*_limits(node, ""), *_limits(items, " (each item)"), *_rules(node), *_rules(items)]
+    lines += [*_limits(node, ""), *_limits(items, " (each item)")]
+
+    shared_rules = _rules_by_shape().get(_shape(_element(node)), ())
+    rules = [rule for rule in (*_rules(node), *_rules(items)) if rule not in shared_rules]
+    if "Immutable" in lines[0]:
+        rules = [rule for rule in rules if not rule.endswith(" is immutable")]
+    lines += [f"Rule: {rule}" for rule in rules]
 
     description = "<br>".join(lines).replace("|", r"\|")
     return f"| `{name}` | {type_} | {description} |"
@@ -136,7 +201,7 @@ def _row(name: str, node: dict[str, Any], link: str | None, *, is_required: bool
 def _limits(node: dict[str, Any], scope: str) -> Iterator[str]:
     if "enum" in node:
         yield f"One of{scope}: {', '.join(f'`{json.dumps(value)}`' for value in node['enum'])}"
-    if bounds := [f"{label} {node[name]}" for name, label in _BOUNDS.items() if name in node]:
+    if bounds := [f"{label} {node[name]}" for name, label in _BOUNDS.items() if node.get(name) not in (None, "int32")]:
         yield f"Limits{scope}: {', '.join(bounds)}"
 
 
@@ -154,7 +219,34 @@ def _patterns(node: dict[str, Any]) -> Iterator[str]:
 def _rules(node: dict[str, Any]) -> Iterator[str]:
     """List the API server's validation rules by their messages. The CRD has the expressions."""
     for rule in node.get("x-kubernetes-validations") or ():
-        yield f"Rule: {_text(rule['message'])}" if "message" in rule else f"Rule: `{rule['rule']}`"
+        message = _text(rule["message"]) if "message" in rule else f"`{rule['rule']}`"
+        subject = rule.get("fieldPath", "").lstrip(".") if message.startswith(("is ", "must ")) else ""
+        yield f"{subject} {message}".lstrip()
+
+
+@cache
+def _rules_by_shape() -> dict[str, list[str]]:
+    """Find the rules that hold wherever an object is used. They are listed once, below its table."""
+    shared: dict[str, list[str]] = {}
+    nodes = [kind.schema() for kind in KINDS]
+    while nodes:
+        node = _element(nodes.pop())
+        if shape := _shape(node):
+            rules = list(_rules(node))
+            shared[shape] = [rule for rule in shared.get(shape, rules) if rule in rules]
+            nodes += node["properties"].values()
+    return shared
+
+
+def _merge(rules: Iterable[str]) -> Iterator[str]:
+    """Join the rules that say the same about different fields."""
+    subjects: dict[str, list[str]] = {}
+    for rule in rules:
+        subject, _, statement = rule.partition(" ")
+        subjects.setdefault(statement, []).append(subject)
+
+    for statement, names in subjects.items():
+        yield f"{'each of ' if names[1:] else ''}{', '.join(names)} {statement}"
 
 
 def _text(text: str) -> str:

@@ -43,13 +43,22 @@ def _cinder_backends() -> Iterator[str]:
         "`spec.cinderRef.name`. It must not be the name of a section of cinder.conf.\n"
     )
 
-    yield "In `spec.extraOptions` of an RBD backend:\n"
-    yield _table(options.DENIED["RBD"])
+    rbd, nfs = options.DENIED["RBD"], options.DENIED["NFS"]
+    shared = {name: why for name, why in rbd.items() if nfs.get(name) == why}
+    yield "In `spec.extraOptions` of every backend:\n"
+    yield _table(shared)
 
-    yield "In `spec.extraOptions` of an NFS backend, where every other `nas_*` option is refused too:\n"
-    yield _table(options.DENIED["NFS"])
+    yield "Of an RBD backend:\n"
+    yield _table({name: why for name, why in rbd.items() if name not in shared})
+
+    yield "Of an NFS backend, where every other `nas_*` option is refused too:\n"
+    yield _table({name: why for name, why in nfs.items() if name not in shared})
 
 
 def _table(reasons: Mapping[str, str]) -> str:
-    rows = [f"| `{name}` | It {why} |" for name, why in reasons.items()]
+    by_reason: dict[str, list[str]] = {}
+    for name, why in reasons.items():
+        by_reason.setdefault(why, []).append(f"`{name}`")
+
+    rows = [f"| {', '.join(names)} | {'Each' if names[1:] else 'It'} {why} |" for why, names in by_reason.items()]
     return "\n".join(["| Option | Why |", "|---|---|", *rows, ""])

@@ -61,15 +61,26 @@ def test_every_field_is_described(kind: Any) -> None:
     assert len(fields) > 20
     name = f"{kind.kind.lower()}.md"
     described = {path for part in ("spec", "status") for path in _described(name, part, part)}
-    assert described == {path.replace("[]", "") for path in fields}
+    described |= set(_described("common-fields.md", "status", "status"))
+
+    bookkeeping = tuple(path for path in described if path.endswith("."))
+    expected = {path.replace("[]", "") for path in fields}
+    assert all(path.startswith("status.") for path in bookkeeping)
+    assert described - set(bookkeeping) == {path for path in expected if not f"{path}.".startswith(bookkeeping)}
 
 
 def _described(name: str, anchor: str, path: str) -> Iterator[str]:
-    """Yield the fields that have a description in a section's table, following the links to other tables."""
+    """Yield the fields that have a description in a section's table, following the links to other tables.
+
+    A bookkeeping field, which is only named, ends with a dot.
+    """
     sections = (section.partition("\n") for section in re.split(r"(?m)^##+ ", page(name)))
     table = next(
         text for title, _, text in sections if re.sub(r"[^\w ]", "", title.lower()) == anchor.replace("-", " ")
     )
+
+    for field in re.findall(r"`(\w+)`", table.partition("Bookkeeping fields:")[2].partition("\n")[0]):
+        yield f"{path}.{field}."
 
     for field, type_ in re.findall(r"(?m)^\| `([^`]+)` \| ([^|]+) \| [^<| ]", table):
         yield f"{path}.{field}"
@@ -143,7 +154,7 @@ def test_every_reserved_option_is_listed() -> None:
 
     text = page("reserved-options.md")
     assert len(refused) > 20
-    assert [name for name in refused if f"| `{name}` |" not in text] == []
+    assert [name for name in refused if not re.search(rf"(?m)^\|[^|]* `{name}`", text)] == []
 
 
 def test_every_deferral_reason_is_explained() -> None:
@@ -153,6 +164,7 @@ def test_every_deferral_reason_is_explained() -> None:
 
 def test_every_command_and_option_is_described() -> None:
     text = page("commands.md")
+    common = text.partition("## Common options")[2].partition("\n## ")[0]
     missing = []
     for name, command in _commands(build()):
         options = [
@@ -161,7 +173,10 @@ def test_every_command_and_option_is_described() -> None:
             for option in (*item.opts, *item.secondary_opts)
             if option.startswith("--")
         ]
-        missing += [f"{name} {option}" for option in ("Example:", *options) if option not in _section(text, name)]
+        section = _section(text, name)
+        for option in re.findall(r"`(--[\w-]+)`", section.partition("[Common options]")[2]):
+            section += re.search(rf"(?m)^(-\w, )?{option}\b.*", common)[0]
+        missing += [f"{name} {option}" for option in ("Example:", *options) if option not in section]
     assert missing == []
 
 
