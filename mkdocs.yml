@@ -122,8 +122,6 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - Settings:
           - reference/held-changes.md
           - reference/risky-edits.md
-          - reference/keystone-checks.md
-          - reference/provider-probes.md
           - reference/extra-options.md
           - reference/reserved-options.md
           - reference/pods.md
@@ -148,6 +146,8 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/delegation-configuration.md
           - reference/delegation-endpoints.md
       - Operations:
+          - reference/keystone-checks.md
+          - reference/provider-probes.md
           - reference/metrics.md
           - reference/alerts.md
           - reference/one-machine.md

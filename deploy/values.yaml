@@ -36,7 +36,7 @@ clusterDomain: cluster.local
 workers: 8
 # Interval at which Keystones, Cinders and their backends are reconciled again. For Pocket-ID, set RESYNC_INTERVAL in `env`.
 resync: 10m
-# Interval at which each resource is checked for whether it works. Empty means two minutes.
+# Interval between health checks. Empty means two minutes.
 probeInterval: ""
 
 # Non-public networks (CIDRs) in which the operator may fetch provider metadata and call an ExternalKeystone.

@@ -1737,7 +1737,7 @@ spec:
                 - type
               health:
                 type: object
-                description: Whether the resource works for its users. Ready describes only its configuration.
+                description: The result of the health checks. Ready describes only the configuration.
                 properties:
                   verdict:
                     type: string
@@ -1745,7 +1745,7 @@ spec:
                     - Working
                     - Failing
                     - Unknown
-                    description: Whether it works for users.
+                    description: The result.
                   reason:
                     type: string
                     description: The cause, as one CamelCase word.
@@ -1767,7 +1767,7 @@ spec:
                           - Working
                           - Failing
                           - Unknown
-                          description: Whether it works for users.
+                          description: The result.
                         reason:
                           type: string
                           description: The cause, as one CamelCase word.
@@ -1784,7 +1784,7 @@ spec:
                       - verdict
                       - reason
                       - name
-                    description: The checks, of which the worst gives the verdict.
+                    description: The health checks. The worst gives the result.
                   reached:
                     type: object
                     additionalProperties:
@@ -2016,7 +2016,7 @@ spec:
                         - Working
                         - Failing
                         - Unknown
-                        description: Whether it works for users.
+                        description: The result.
                       reason:
                         type: string
                         description: The cause, as one CamelCase word.
@@ -2038,7 +2038,7 @@ spec:
                               - Working
                               - Failing
                               - Unknown
-                              description: Whether it works for users.
+                              description: The result.
                             reason:
                               type: string
                               description: The cause, as one CamelCase word.
@@ -2055,7 +2055,7 @@ spec:
                           - verdict
                           - reason
                           - name
-                        description: The checks, of which the worst gives the verdict.
+                        description: The health checks. The worst gives the result.
                       reached:
                         type: object
                         additionalProperties:

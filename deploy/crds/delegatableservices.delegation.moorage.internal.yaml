@@ -232,7 +232,7 @@ spec:
                 - type
               health:
                 type: object
-                description: Whether the resource works for its users. Ready describes only its configuration.
+                description: The result of the health checks. Ready describes only the configuration.
                 properties:
                   verdict:
                     type: string
@@ -240,7 +240,7 @@ spec:
                     - Working
                     - Failing
                     - Unknown
-                    description: Whether it works for users.
+                    description: The result.
                   reason:
                     type: string
                     description: The cause, as one CamelCase word.
@@ -262,7 +262,7 @@ spec:
                           - Working
                           - Failing
                           - Unknown
-                          description: Whether it works for users.
+                          description: The result.
                         reason:
                           type: string
                           description: The cause, as one CamelCase word.
@@ -279,7 +279,7 @@ spec:
                       - verdict
                       - reason
                       - name
-                    description: The checks, of which the worst gives the verdict.
+                    description: The health checks. The worst gives the result.
                   reached:
                     type: object
                     additionalProperties:

@@ -958,9 +958,9 @@ spec:
                 - Release
                 - Restore
                 description: What happens to the LDAP configuration or identity provider when this resource is deleted. Delete
-                  stops its logins. Release leaves the settings in effect. Restore first returns to the settings saved at
-                  adoption. Release and Restore need an ExternalKeystone, where Release is the default for adopted settings.
-                  Otherwise the default is Delete.
+                  stops its logins. Release leaves the running settings. Restore first returns to the settings saved at adoption.
+                  Release and Restore need an ExternalKeystone, where Release is the default for adopted settings. Otherwise
+                  the default is Delete.
             required:
             - keystoneRef
             - domain
@@ -1032,7 +1032,7 @@ spec:
                 - type
               health:
                 type: object
-                description: Whether the resource works for its users. Ready describes only its configuration.
+                description: The result of the health checks. Ready describes only the configuration.
                 properties:
                   verdict:
                     type: string
@@ -1040,7 +1040,7 @@ spec:
                     - Working
                     - Failing
                     - Unknown
-                    description: Whether it works for users.
+                    description: The result.
                   reason:
                     type: string
                     description: The cause, as one CamelCase word.
@@ -1062,7 +1062,7 @@ spec:
                           - Working
                           - Failing
                           - Unknown
-                          description: Whether it works for users.
+                          description: The result.
                         reason:
                           type: string
                           description: The cause, as one CamelCase word.
@@ -1079,7 +1079,7 @@ spec:
                       - verdict
                       - reason
                       - name
-                    description: The checks, of which the worst gives the verdict.
+                    description: The health checks. The worst gives the result.
                   reached:
                     type: object
                     additionalProperties:
@@ -1246,13 +1246,13 @@ spec:
                 properties:
                   revision:
                     type: string
-                    description: Identifies the versions of the spec and Secrets that were probed.
+                    description: Identifies the versions of the spec and Secrets that were tested.
                   reason:
                     type: string
-                    description: Reason that the probe reported.
+                    description: Reason that the test reported.
                   message:
                     type: string
-                    description: Message that the probe reported.
+                    description: Message that the test reported.
                   impact:
                     type: integer
                     format: int32
@@ -1565,7 +1565,7 @@ spec:
                     default: []
               ownsRoles:
                 type: boolean
-                description: Whether roleOwnership All is in effect.
+                description: Whether roleOwnership All is enforced.
               metadata:
                 type: object
                 description: The identity provider's metadata document.

@@ -245,7 +245,7 @@ spec:
                 - type
               health:
                 type: object
-                description: Whether the resource works for its users. Ready describes only its configuration.
+                description: The result of the health checks. Ready describes only the configuration.
                 properties:
                   verdict:
                     type: string
@@ -253,7 +253,7 @@ spec:
                     - Working
                     - Failing
                     - Unknown
-                    description: Whether it works for users.
+                    description: The result.
                   reason:
                     type: string
                     description: The cause, as one CamelCase word.
@@ -275,7 +275,7 @@ spec:
                           - Working
                           - Failing
                           - Unknown
-                          description: Whether it works for users.
+                          description: The result.
                         reason:
                           type: string
                           description: The cause, as one CamelCase word.
@@ -292,7 +292,7 @@ spec:
                       - verdict
                       - reason
                       - name
-                    description: The checks, of which the worst gives the verdict.
+                    description: The health checks. The worst gives the result.
                   reached:
                     type: object
                     additionalProperties:

@@ -23,7 +23,6 @@ clusters: [{name: mine, cluster: {server: https://127.0.0.1:1}}]
 users: [{name: mine, user: {token: mine}}]""",
 }
 SHOWS_A_FAULT = re.compile("DANGEROUS|cannot log in|error:|ChangeHeldBack")
-AUDIT_THE_TRIAL = "moorage keystone credentials --out trial.yaml; OS_CLIENT_CONFIG_FILE=trial.yaml moorage keystone audit --os-cloud moorage"
 
 
 @pytest.fixture(params=["system", pytest.param("3.14", marks=pytest.mark.acceptance)])
@@ -63,7 +62,7 @@ def user(request, wheels):
 def read(user, page, port):
     """Run a page's blocks, check the output that it shows, and yield each block with its real output."""
     for block, shown in steps(page):
-        script = block.replace("5000", str(port)).replace("moorage keystone audit --os-cloud NAME", AUDIT_THE_TRIAL)
+        script = block.replace("5000", str(port))
         output = user.run(script, status=1 if SHOWS_A_FAULT.search(shown) else 0)
 
         for line in shown.splitlines():
@@ -94,7 +93,7 @@ def test_first_pages_follow_on(user, tmp_path):
             if "moorage init" in block:
                 fill_in(user.home / "cloud/ldap-corp.yaml", own.url)
 
-    assert "professor" in outputs["openstack user list --domain corp"]
+    assert "professor" in outputs["openstack user list --domain corp -f value -c Name"]
     assert "professor" not in user.run("openstack user list --domain corp")
     assert {name: (user.home / name).read_text() for name in OWN_FILES} == OWN_FILES
     assert "background task failed" not in (user.home / ".local/share/moorage/up.log").read_text()

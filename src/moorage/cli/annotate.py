@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 def command(selection: Selection, pairs: tuple[str, ...], remove: tuple[str, ...]) -> None:
     """Set or remove annotations of one object.
 
-    Use it for the consent that a condition asks for, such as adopting existing objects. `moorage apply` keeps these
+    Use it when a condition asks for an annotation, as to adopt existing objects. `moorage apply` keeps these
     annotations.
 
     Example:  moorage annotate PocketIDInstance/main -n pocket-id --set pocketid.internal/leave-objects=true

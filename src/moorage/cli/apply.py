@@ -62,7 +62,7 @@ def command(
     and not failing. A rejected change or a failed image build ends the wait with status 1. A dry run does not wait.
 
     With --state, it needs no cluster: it shows the plan for an existing Keystone, asks, applies it with the credentials
-    of clouds.yaml, and exits with status 1 unless everything is in effect.
+    of clouds.yaml, and exits with status 1 unless everything is rolled out.
 
     Example:  moorage apply --wait -f keystone.yaml
     """

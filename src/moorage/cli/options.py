@@ -65,9 +65,7 @@ namespace_option = click.option(
 all_namespaces_option = click.option(
     "--all-namespaces", "-A", "everywhere", is_flag=True, help="Include all namespaces."
 )
-probe_interval_option = click.option(
-    "--probe-interval", default="2m", help="Interval at which each resource is checked for whether it works."
-)
+probe_interval_option = click.option("--probe-interval", default="2m", help="Interval between health checks.")
 allowed_networks_option = click.option(
     "--allow-private-networks",
     "--federation-metadata-allow-cidrs",

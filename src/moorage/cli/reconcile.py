@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 def command(selection: Selection, wait: bool, timeout: str, state: Path | None) -> None:
     """Reconcile a resource now.
 
-    An identity backend also probes its directory or fetches its provider's metadata again, and a Pocket-ID client its
+    An identity backend also checks its directory or fetches its provider's metadata again, and a Pocket-ID client its
     metadata document. A password that was rejected is tried once more, which counts towards an account lockout.
     With --state, this happens at the next apply.
 

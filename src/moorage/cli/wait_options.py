@@ -8,7 +8,7 @@ from click.core import ParameterSource
 from moorage.cli.options import positive_seconds
 
 wait_option = click.option(
-    "--wait", is_flag=True, help="Wait until the change is in effect, and fail if it is rejected."
+    "--wait", is_flag=True, help="Wait until the change is rolled out, and fail if it is rejected."
 )
 timeout_option = click.option("--timeout", default="30m", help="With --wait: how long to wait, such as 90s or 5m.")
 """The default covers a first image build on a slow host."""

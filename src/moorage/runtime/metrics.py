@@ -87,7 +87,7 @@ class Metrics:
         self.registry.register(_Unfinished(self._queues))
 
         self.health = factory.resource_gauge(
-            "moorage_resource_health", "1 for a resource's verdict: Working, Failing or Unknown.", "verdict", "reason"
+            "moorage_resource_health", "1 for a resource's health: Working, Failing or Unknown.", "verdict", "reason"
         )
         self.held = factory.resource_gauge("moorage_resource_change_held", "1 while a change is held back.", "cause")
 

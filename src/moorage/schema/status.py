@@ -13,7 +13,7 @@ HEALTH_COLUMN: Final = Column("Health", "string", ".status.health.verdict")
 
 
 class _Finding(Model):
-    verdict: Literal["Working", "Failing", "Unknown"] = field(doc="Whether it works for users.")
+    verdict: Literal["Working", "Failing", "Unknown"] = field(doc="The result.")
     reason: str = field(doc="The cause, as one CamelCase word.")
     message: str | None = field(None, doc="The cause, in words.")
     next_command: str | None = field(None, doc="A command that shows more, unless it works.")
@@ -42,7 +42,7 @@ class RefusalStatus(Model):
 class HealthStatus(_Finding):
     """Whether the resource works for its users."""
 
-    checks: tuple[CheckStatus, ...] | None = field(None, doc="The checks, of which the worst gives the verdict.")
+    checks: tuple[CheckStatus, ...] | None = field(None, doc="The health checks. The worst gives the result.")
     reached: dict[str, str] | None = field(
         None,
         doc="The address that each check last reached. Its silence is a failure, and that of any other is unknown.",
@@ -106,7 +106,7 @@ def stored_rejection(status: GatedStatus, revision: str, settings: str = "") -> 
 
 def health_field() -> Any:
     """Declare `status.health`."""
-    return field(None, doc="Whether the resource works for its users. Ready describes only its configuration.")
+    return field(None, doc="The result of the health checks. Ready describes only the configuration.")
 
 
 def held_change_field() -> Any:

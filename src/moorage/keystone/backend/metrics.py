@@ -19,13 +19,13 @@ READY: Final = Series(
 DIRECTORY_REACHABLE: Final = Series(
     "gauge",
     "keystone_operator_identity_backend_directory_reachable",
-    "1 if the last LDAP probe succeeded, 0 if it failed; absent without a result.",
+    "1 if the directory's last health check succeeded, 0 if it failed; absent without a result.",
     _BACKEND,
 )
 DIRECTORY_CERTIFICATE_EXPIRY: Final = Series(
     "gauge",
     "keystone_operator_identity_backend_directory_certificate_expiry_timestamp_seconds",
-    "Earliest expiry of the LDAP servers' certificates, as Unix time; absent unless the probe verified one.",
+    "Earliest expiry of the LDAP servers' certificates, as Unix time; absent unless a health check verified one.",
     _BACKEND,
 )
 METADATA_AGE: Final = Series(

@@ -273,7 +273,7 @@ class Spec(Model):
     on_delete: OnDelete | None = field(
         None,
         doc="What happens to the LDAP configuration or identity provider when this resource is deleted."
-        " Delete stops its logins. Release leaves the settings in effect."
+        " Delete stops its logins. Release leaves the running settings."
         " Restore first returns to the settings saved at adoption. Release and Restore need an ExternalKeystone,"
         " where Release is the default for adopted settings. Otherwise the default is Delete.",
     )
@@ -361,9 +361,9 @@ class ServiceProviderStatus(Model):
 class DirectoryRejection(Model):
     """A conclusive probe result against the declared LDAP settings."""
 
-    revision: str = field(doc="Identifies the versions of the spec and Secrets that were probed.")
-    reason: str = field(doc="Reason that the probe reported.")
-    message: str = field(doc="Message that the probe reported.")
+    revision: str = field(doc="Identifies the versions of the spec and Secrets that were tested.")
+    reason: str = field(doc="Reason that the test reported.")
+    message: str = field(doc="Message that the test reported.")
     impact: int = field(
         doc=(
             "1: Keystone would find no groups. 2: it would find no users. 3: the connection, bind or user search fails."
@@ -477,7 +477,7 @@ class Status(Model):
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."
     )
     applied: Applied | None = field(None, doc="Names and IDs of this backend's objects in Keystone.")
-    owns_roles: bool | None = field(None, doc="Whether roleOwnership All is in effect.")
+    owns_roles: bool | None = field(None, doc="Whether roleOwnership All is enforced.")
     metadata: MetadataStatus | None = field(None, doc="The identity provider's metadata document.")
     service_provider: ServiceProviderStatus | None = field(None, doc="State of the SAML service provider.")
 
