@@ -83,6 +83,10 @@ class Queue:
     def __len__(self) -> int:
         return len(self._waiting)
 
+    def __contains__(self, key: Key) -> bool:
+        """Whether a key waits for a worker or is being processed. A delayed key does not count yet."""
+        return key in self._working or self._waiting.get(key) is not None
+
     def working(self) -> dict[Key, float]:
         """The keys being processed, with their monotonic start times."""
         return {key: working.began for key, working in self._working.items()}

@@ -19,7 +19,7 @@ from moorage.apiserver import Server
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
 from moorage.app.machine.older_units import record_inheritable
-from moorage.app.machine.recovery import await_working, working_resources
+from moorage.app.machine.recovery import await_working, expected_resources
 from moorage.app.machine.remembered_options import (
     OptionValues,
     earlier_options,
@@ -124,7 +124,7 @@ async def _run(options: UpOptions, lock: int) -> None:
         handlers.operator = operator
         settings = NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo, publications=options.publications)
         node = Node(client, options.data, settings)
-        recovered = partial(await_working, client, await working_resources(client))
+        recovered = partial(await_working, client, operator.controllers.values(), await expected_resources(client))
         readiness = restarting(partial(_hold_ready, lock, stop, operator, node, recovered))
         async with background(readiness, "readiness", endless=False):
             await _until_stopped(stop, operator, node, options)
