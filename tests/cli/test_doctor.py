@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 def bare(tmp_path):
     """The environment of a machine with an empty cache and no programs on its PATH."""
     (tmp_path / "bin").mkdir()
-    return os.environ | {"PATH": str(tmp_path / "bin"), "XDG_CACHE_HOME": str(tmp_path / "cache")}
+    return os.environ | {"PATH": str(tmp_path / "bin"), "XDG_CACHE_HOME": str(tmp_path / "cache"), "MOORAGE_CACHE": ""}
 
 
 def failed(result):
@@ -49,6 +49,7 @@ def test_a_demo_refuses_before_any_work(demo, bare, tmp_path):
 
 
 def test_cached_images_need_no_build_tools(bare, tmp_path, monkeypatch):
+    monkeypatch.delenv("MOORAGE_CACHE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", bare["XDG_CACHE_HOME"])
     for recipe in prerequisites.unbuilt(["moorage/keystone"]):
         (prerequisites.default_cache() / recipe.folder_name / "root").mkdir(parents=True)
@@ -62,6 +63,7 @@ def test_a_sandbox_that_cannot_start_is_reported(bare, tmp_path):
 
 
 def test_images_and_data_on_one_filesystem_add_up(tmp_path, monkeypatch):
+    monkeypatch.delenv("MOORAGE_CACHE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     usage = shutil.disk_usage(tmp_path)
     for free, ok in ((1.1, False), (1.3, True)):

@@ -54,7 +54,7 @@ def from_git(repository, tmp_path_factory):
 def user(tmp_path_factory):
     """A user's environment: an empty cache, which the two installs share, and no uv or checkout on any path."""
     cache = tmp_path_factory.mktemp("cache")
-    yield user_environment() | {"XDG_CACHE_HOME": str(cache)}
+    yield user_environment() | {"XDG_CACHE_HOME": str(cache), "MOORAGE_CACHE": ""}
     shutil.rmtree(cache, ignore_errors=True)
 
 

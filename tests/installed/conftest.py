@@ -77,7 +77,7 @@ class Shell:
 
     def __call__(self, text):
         script = text.replace("5000", str(self.port))
-        environment = user_environment() | {"HOME": str(self.home), "XDG_CACHE_HOME": str(default_cache().parents[1])}
+        environment = user_environment() | {"HOME": str(self.home), "MOORAGE_CACHE": str(default_cache().parent)}
         environment["PATH"] = f"{self.venv}/bin:{environment['PATH']}"
         return run("bash", "-euo", "pipefail", "-c", script, cwd=self.home, env=environment)
 

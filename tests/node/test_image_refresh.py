@@ -20,6 +20,7 @@ DAY = 24 * 3600
 
 @pytest.fixture
 def store(tmp_path, monkeypatch):
+    monkeypatch.delenv("MOORAGE_CACHE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     (tmp_path / "image.toml").write_text('name = "own"\ntag = "1"\nkind = "host"\n')
     return ImageStore([Recipe(("own",), tmp_path)], default_cache(), print)
@@ -105,3 +106,15 @@ def test_doctor_shows_the_age_and_the_fix(store, tmp_path):
     assert check["ok"]
     assert "45d" in check["detail"]
     assert "--refresh-images" in check["detail"]
+
+
+@pytest.mark.parametrize(
+    ("filled", "used"), [((), "own"), (("xdg/moorage",), "xdg/moorage"), (("xdg/moorage", "own"), "own")]
+)
+def test_moorage_cache_moves_images_unless_only_the_default_has_some(tmp_path, monkeypatch, filled, used):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "xdg"))
+    monkeypatch.setenv("MOORAGE_CACHE", str(tmp_path / "own"))
+    for name in filled:
+        (tmp_path / name / "images").mkdir(parents=True)
+
+    assert default_cache() == tmp_path / used / "images"

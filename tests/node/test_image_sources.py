@@ -81,6 +81,7 @@ def test_bad_mirror_is_refused_without_repeating_it(name, url):
 
 
 def test_doctor_asks_for_debians_keys_on_another_distribution(tmp_path, monkeypatch):
+    monkeypatch.delenv("MOORAGE_CACHE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(sources, "_host_sources", AsyncMock(return_value=[]))
     monkeypatch.setattr(sources, "KEYRING", tmp_path / "missing")

@@ -33,7 +33,9 @@ class OrdinaryUser:
     def run(self, script, *, status=0):
         """Return standard output and standard error, as a terminal shows them."""
         environment = {
-            name: value for name, value in user_environment().items() if not name.startswith(("XDG_", "TMP"))
+            name: value
+            for name, value in user_environment().items()
+            if not name.startswith(("XDG_", "TMP", "MOORAGE_CACHE"))
         }
         environment |= {"HOME": str(self.home), "USER": NAME, "LOGNAME": NAME, "PATH": "/usr/bin:/bin"}
 

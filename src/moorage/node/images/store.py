@@ -26,9 +26,13 @@ _RETRY_AFTER = 30.0
 
 
 def default_cache() -> Path:
-    """`$XDG_CACHE_HOME/moorage/images`, by default `~/.cache/moorage/images`."""
+    """`images` in `$MOORAGE_CACHE`, by default in `$XDG_CACHE_HOME/moorage` or `~/.cache/moorage`."""
     base = os.environ.get("XDG_CACHE_HOME") or str(Path.home() / ".cache")
-    return Path(base) / "moorage" / "images"
+    default = Path(base) / "moorage" / "images"
+    chosen = Path(os.environ.get("MOORAGE_CACHE") or default.parent).absolute() / "images"
+
+    # Releases up to 0.5.0 ignored MOORAGE_CACHE for images.
+    return default if os.path.isdir(default) and not os.path.isdir(chosen) else chosen
 
 
 @dataclass(frozen=True, slots=True)
