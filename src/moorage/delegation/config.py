@@ -232,6 +232,12 @@ class WorkloadOptions(Section):
     def enabled(self) -> bool:
         return bool(self.max_roles)
 
+    @property
+    def warning(self) -> str | None:
+        if self.enabled and "reader" not in map(str.lower, self.max_roles):
+            return "workloads.max_roles: lacks reader, which most APIs need to show anything. List implied roles too"
+        return None
+
 
 class IssuerPreset(NamedTuple):
     url: str

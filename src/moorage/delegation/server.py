@@ -42,6 +42,9 @@ _log = structlog.get_logger(__name__)
 
 async def run(config: Config) -> None:
     """Serve until SIGTERM or SIGINT."""
+    if config.workloads.warning:
+        _log.warning("workloads_lack_reader", detail=config.workloads.warning)
+
     stop = asyncio.Event()
     async with open_context(config, tolerate_outage=True) as ctx:
         remember_settings(config)

@@ -3,6 +3,7 @@
 import shlex
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import aiohttp
 import pytest
@@ -13,11 +14,11 @@ from tests.delegation.workloads.harness import create_grant, grant, log_in, vali
 from tests.real.ports import free_port
 
 from moorage.cli.delegation import command
-from moorage.core.errors import InputError
+from moorage.core.errors import InputError, MoorageError
 from moorage.delegation.config import load_config
 from moorage.delegation.context import open_context
 from moorage.delegation.maintenance import maintain
-from moorage.delegation.server import serve
+from moorage.delegation.server import run, serve
 from moorage.delegation.workloads.checks import check_workloads
 
 ISSUER = {"url": "https://ci.test", "jwks_uri": "https://ci.test/keys"}
@@ -126,3 +127,23 @@ def test_configure_asks_for_no_svid_without_spiffe(without_spiffe, service):
     assert "http://127.0.0.1" in output
     assert "spiffe://" not in output
     assert "svid" not in output
+
+
+@pytest.mark.parametrize(("second", "warns"), [("Reader", False), ("creator", True)])
+def test_init_warns_about_a_ceiling_without_reader(tmp_path, second, warns):
+    (tmp_path / "password").write_text("secret")
+    flags = f"--auth-url {STATIC_CLOUD.url} --password-file {tmp_path}/password --workload-role member"
+
+    result = invoke(f"init {tmp_path} {flags} --workload-role {second}")
+
+    assert result.exit_code == 0
+    assert ("workloads.max_roles: lacks reader" in result.stderr) == warns
+
+
+async def test_serve_warns_about_a_ceiling_without_reader(tmp_path):
+    config = configure(tmp_path, STATIC_CLOUD.url, workloads={"max_roles": "member"})
+
+    with patch("moorage.delegation.server._log") as log, pytest.raises(MoorageError):  # it has no store
+        await run(config)
+
+    assert "lacks reader" in log.warning.call_args.kwargs["detail"]

@@ -56,6 +56,8 @@ def init(context: click.Context, /, directory: Path, dev: bool, **flags: Any) ->
         for name in bootstrap.DEV_SERVICES:
             stem = directory / bootstrap.DEV_DIRECTORY / name
             click.echo(f"Trial SVID:    spiffe://{config.spiffe.trust_domain}/service/{name} in {stem}.pem and .key")
+    if config.workloads.warning:
+        click.echo(f"warning: {config.workloads.warning}", err=True)
     click.echo(f"Next: moorage delegation check --config {path}")
 
 
