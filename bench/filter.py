@@ -27,7 +27,7 @@ from bench.table import Row, paired, spread
 from moorage_auth.middleware import filter_factory
 from moorage_auth.middleware.claims import v3_token
 from moorage_auth.middleware.issuers import Issuers
-from moorage_auth.middleware.validator import Validator, verified_payload
+from moorage_auth.middleware.validator import Validator, cached_peek, verified_payload
 from moorage_auth.transport import Transport
 
 Work = Callable[[], None]
@@ -54,10 +54,12 @@ async def _measure(plan: Plan, cloud: Cloud) -> list[Row]:
             return response
 
     def validate_offline() -> None:
+        cached_peek.cache_clear()
         verified_payload.cache_clear()
         assert v3_token(validator.validate(token))
 
     def first_request() -> None:
+        cached_peek.cache_clear()
         verified_payload.cache_clear()
         delegated()
 

@@ -51,7 +51,7 @@ def measure(plan: Plan) -> list[Row]:
     release = commits.extract(BASELINE, plan.folder / "release")
     with running_cloud(plan.folder / "keystone") as cloud:
         rows = uvloop.run(_with_keystone(plan, cloud, release))
-    return [*rows, uvloop.run(_redemptions(plan, release))]
+    return [*rows, uvloop.run(redemptions(plan, release, "redemptions per CPU-second, against 0.4.0"))]
 
 
 async def _with_keystone(plan: Plan, cloud: Cloud, release: Path) -> list[Row]:
@@ -64,7 +64,7 @@ async def _with_keystone(plan: Plan, cloud: Cloud, release: Path) -> list[Row]:
         token = (await service.redeem(await service.grant(cloud.bob))).token
         options = cloud.authtoken_options | {"token_cache_time": 300, "delegation_public_endpoint": service.public}
         build = partial(protect, **options)
-        healthy_rows = _filters(plan, build(filter_factory), build(_filter_of(release)), cloud.bob.token, token)
+        healthy_rows = _filters(plan, build(filter_factory), build(filter_of(release)), cloud.bob.token, token)
 
         async with service_process(cloud, plan.folder / "frozen", *command) as (frozen, process):
             process.suspend()
@@ -107,7 +107,7 @@ async def _retries(plan: Plan, cloud: Cloud, service: Service) -> list[Row]:
     refused = sum(status != 201 for status in statuses)
     return [
         Row(f"valid logins refused {case}", f"{refused} of {len(statuses)}", "-", str(refused), "0", not refused),
-        _time_row(f"p95 of valid logins {case}, against a quiet service", flooded, quiet, "ms", 2),
+        time_row(f"p95 of valid logins {case}, against a quiet service", flooded, quiet, "ms", 2),
     ]
 
 
@@ -133,10 +133,17 @@ def _frozen(plan: Plan, stalled: Callable, normal: Callable, ordinary: str, dele
         for call in alternated(list(times), repetition):
             times[call].append(_worker_p95(plan, call, ordinary, delegated))
 
-    title = "p95 of ordinary users through the filter once it has found the service frozen, against normal"
+    title = "p95 of ordinary users through the filter while the delegation service hangs, against normal"
     return [
-        Row("wait of each API process, once, to find the service frozen", first_wait, "-", first_wait, "-", None),
-        _time_row(title, times[stalled], times[normal], "µs", 1.2),
+        Row(
+            "one-time wait of each API process when the delegation service hangs",
+            first_wait,
+            "-",
+            first_wait,
+            "-",
+            None,
+        ),
+        time_row(title, times[stalled], times[normal], "µs", 1.2),
     ]
 
 
@@ -158,7 +165,7 @@ def _worker_p95(plan: Plan, call: Callable, ordinary: str, delegated: str) -> fl
     return _p95(times) * 1e6
 
 
-def _filter_of(checkout: Path) -> Callable:
+def filter_of(checkout: Path) -> Callable:
     """Import a second copy of moorage-auth."""
     with patch.dict(sys.modules), patch.object(sys, "path", [str(checkout / "packages/moorage-auth/src"), *sys.path]):
         for name in [name for name in sys.modules if name.startswith("moorage_auth")]:
@@ -176,14 +183,14 @@ def _filters(plan: Plan, ours: Callable, released: Callable, ordinary: str, dele
         assert [send().status_code for send in sides] == [200, 200]
 
         times = zip(*[median_times(plan, *sides) for _ in range(plan.long_repetitions)], strict=True)
-        rows.append(_time_row(f"time through the filter for a {kind} token, against 0.4.0", *times, "µs", 1.05))
+        rows.append(time_row(f"time through the filter for a {kind} token, against 0.4.0", *times, "µs", 1.05))
     return rows
 
 
-async def _redemptions(plan: Plan, release: Path) -> Row:
-    async def start(name: str, checkout: Path) -> Measurement:
+async def redemptions(plan: Plan, release: Path, title: str, **our_sections: dict) -> Row:
+    async def start(name: str, checkout: Path, **sections: dict) -> Measurement:
         service, process = await stack.enter_async_context(
-            service_process(STATIC_CLOUD, plan.folder / name, "bench.delegation_server", checkout=checkout)
+            service_process(STATIC_CLOUD, plan.folder / name, "bench.delegation_server", checkout=checkout, **sections)
         )
         redeem = partial(service.redeem, await service.grant(static_user("alice")))
         return partial(
@@ -191,11 +198,10 @@ async def _redemptions(plan: Plan, release: Path) -> Row:
         )
 
     async with AsyncExitStack() as stack:
-        sides = await start("current", ROOT), await start("released", release)
+        sides = await start("current", ROOT, **our_sections), await start("released", release)
         pairs = [await asyncio.gather(*(side() for side in sides)) for _ in range(plan.repetitions)]
 
     ratio = paired(*zip(*pairs, strict=True))
-    title = "redemptions per CPU-second, against 0.4.0"
     return Row(title, *ratio.sides("/s"), str(ratio), ">= 0.95 x", ratio.median >= 0.95)
 
 
@@ -203,7 +209,7 @@ def _p95(times: Sequence[float]) -> float:
     return statistics.quantiles(times, n=20, method="inclusive")[-1]
 
 
-def _time_row(title: str, ours: Sequence[float], peer: Sequence[float], unit: str, goal: float) -> Row:
+def time_row(title: str, ours: Sequence[float], peer: Sequence[float], unit: str, goal: float) -> Row:
     ratio = paired(ours, peer)
     raw = {"ours": spread(ours, unit), "peer": spread(peer, unit)}
     return Row(title, *ratio.sides(unit), str(ratio), f"<= {goal} x", ratio.median <= goal, raw)

@@ -51,7 +51,7 @@ SECTIONS = {
             ],
             "workloads": ["workload logins"],
             "filter": ["the filter"],
-            "isolation": ["valid logins", "frozen"],
+            "isolation": ["valid logins", "service hangs"],
             "heat": ["Heat scale-up, against"],
         },
     ),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Callable
 from typing import Any
 from urllib.parse import quote
@@ -14,6 +15,7 @@ LOG = logging.getLogger("moorage_auth.actor")
 VALID_TOKEN = "moorage_auth.delegated_token"  # noqa: S105  a key of the WSGI environment, which no client can set
 
 _LINE = "actor=%s grant=%s user=%s token_id=%s request=%s method=%s path=%s status=%s"
+_NEEDS_QUOTING = re.compile(r"[^A-Za-z0-9_.~/:-]")
 
 
 class ActorLog:
@@ -30,14 +32,14 @@ class ActorLog:
         # Read these now, because routers rewrite the path. The query is left out, since it can hold secrets.
         who = environ.get("HTTP_X_ACTOR_ID"), environ.get("HTTP_X_GRANT_ID"), token["user"]["id"], token["audit_ids"][0]
         method = environ["REQUEST_METHOD"]
-        path = (environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")).encode("latin-1", "replace")
+        path = environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")
         is_logged = False
 
         def log(status: str, request_id: str | None = None) -> None:
             nonlocal is_logged
             if not is_logged:
-                values = (*who, request_id or environ.get("openstack.request_id"), method, path, status)
-                LOG.info(_LINE, *(quote(value or "-", safe="/:") for value in values))
+                values = (*who, request_id or environ.get("openstack.request_id"), method)
+                LOG.info(_LINE, *map(_quoted, values), _quoted(path, "latin-1"), _quoted(status))
             is_logged = True
 
         def log_and_start(status: str, headers: list[tuple[str, str]], *error: Any, **options: Any) -> Any:
@@ -51,3 +53,9 @@ class ActorLog:
         except Exception:
             log("error")
             raise
+
+
+def _quoted(text: str | None, encoding: str = "utf-8") -> str:
+    if not text:
+        return "-"
+    return quote(text, "/:", encoding, "replace") if _NEEDS_QUOTING.search(text) else text

@@ -22,6 +22,9 @@ from .issuers import ALGORITHM, Issuers
 MAX_TOKEN_LIFETIME = 3600
 # The domain comes from an unverified claim and becomes part of a URL.
 _DOMAIN_ID = re.compile(r"[A-Za-z0-9_-]{1,64}")
+_MAX_CACHED_LENGTH = 4096
+
+cached_peek = lru_cache(maxsize=128)(peek)
 
 
 @dataclass(frozen=True)
@@ -53,7 +56,6 @@ class Validator:
         require(allow_expired or time.time() < expiry, "exp: expired")
 
         claims = self._decode(token, domain_id, header["kid"])
-        check_claims(claims, domain_id)
         if self.require_project_domain_match:
             project_domain_id = claims["openstack_context"]["project_domain_id"]
             require(project_domain_id == domain_id, "project_domain_id: differs from the issuer's domain")
@@ -62,7 +64,9 @@ class Validator:
 
     def _origin(self, token: str) -> tuple[str, Json, Any] | None:
         """The unverified domain, header and expiry of a token that names this issuer."""
-        header, claims = peek(token) or ({}, {})
+        # Anyone can fill the cache, so it takes no long text.
+        is_small_jwt = len(token) <= _MAX_CACHED_LENGTH and "." in token
+        header, claims = (cached_peek(token) if is_small_jwt else peek(token)) or ({}, {})
         issuer = claims.get("iss")
         prefix = f"{self.public_endpoint.rstrip('/')}/v4/oauth2/"
         if not isinstance(issuer, str) or not issuer.startswith(prefix):
@@ -73,15 +77,12 @@ class Validator:
         key = self.issuers.key(domain_id, key_id)
         audience = f"openstack-apis:{domain_id}"
         audiences = (audience, *(f"{audience}:{service_type}" for service_type in self.service_types))
-        claims: Json = json.loads(verified_payload(token, key, audiences, self.clock_skew))
-        for name in ("exp", "iat", "nbf"):
-            require(type(claims.get(name)) is int, f"{name}: must be an integer")
-        require(claims["exp"] - claims["iat"] <= MAX_TOKEN_LIFETIME, "exp: longer than any issued token's lifetime")
+        claims: Json = json.loads(verified_payload(token, key, domain_id, audiences, self.clock_skew))
         return claims
 
 
 @lru_cache(maxsize=1024)
-def verified_payload(token: str, key: jwt.PyJWK, audiences: tuple[str, ...], clock_skew: int) -> str:
+def verified_payload(token: str, key: jwt.PyJWK, domain_id: str, audiences: tuple[str, ...], clock_skew: int) -> str:
     """Run the checks that stay true once they pass. Expiry, revocation and the key's withdrawal are not among them."""
     try:
         claims = jwt.decode(
@@ -89,5 +90,10 @@ def verified_payload(token: str, key: jwt.PyJWK, audiences: tuple[str, ...], clo
         )
     except (jwt.PyJWTError, TypeError, OverflowError) as error:
         raise TokenRejected(type(error).__name__) from None
+
+    for name in ("exp", "iat", "nbf"):
+        require(type(claims.get(name)) is int, f"{name}: must be an integer")
+    require(claims["exp"] - claims["iat"] <= MAX_TOKEN_LIFETIME, "exp: longer than any issued token's lifetime")
+    check_claims(claims, domain_id)
 
     return json.dumps(claims)
