@@ -8,9 +8,11 @@ from contextlib import contextmanager
 import grpc
 import pytest
 from tests.delegation.whole_cloud.cinder_csi import csi_controller, failed_start
+from tests.delegation.whole_cloud.deployment import reconfigured
 from tests.delegation.whole_cloud.workloads import AGENT, ClientError, Workload, WorkloadCloud, gophercloud
 from tests.delegation.workloads.existing_conf import convert
 from tests.real.certificates import signing_pair
+from tests.real.cloud.services import merge
 from tests.real.delegation.cloud import running_cloud
 from tests.real.keystone import PASSWORD
 from tests.real.kubernetes import kubernetes
@@ -171,6 +173,38 @@ def test_member_tries_each_api_without_spiffe(whole, workload, tmp_path):
     output = whole.run("moorage delegation check-services --os-cloud grantor --skip heat --skip barbican -o json")
     assert {row["service"] for row in json.loads(output) if row["result"] == "ok"} == running_apis
     assert "check-services" not in whole.run("openstack --os-cloud grantor service grant list")
+
+
+def check_services(whole, status=0):
+    member = whole.cloud.user("member")
+    whole.add_cloud("member", auth=whole.account(member.name, project_id=member.project_id))
+
+    command = "moorage delegation check-services --os-cloud member --skip heat --skip barbican -o json"
+    return json.loads(whole.run(command, status=status))
+
+
+def test_check_blames_a_ceiling_without_reader(whole):
+    def restart(roles):
+        whole.stop_delegation()
+        merge(whole.config, {"workloads": {"max_roles": roles}})
+        whole.start_delegation()
+
+    restart("member")
+    try:
+        faults = [row for row in check_services(whole, status=1) if row["fix"]]
+    finally:
+        restart("member, reader")
+
+    assert {"neutron", "nova"} <= {row["service"] for row in faults}
+    assert all("--add-max-role reader" in row["fix"] for row in faults)
+
+
+def test_check_warns_about_an_api_that_does_not_know_its_type(whole):
+    with reconfigured(whole, "nova", {"delegation_auth": {"service_types": "image"}}):
+        [row] = [row for row in check_services(whole) if row["warning"]]
+
+    assert (row["service"], row["result"]) == ("nova", "ok")
+    assert "Add compute and its aliases to service_types" in row["warning"]
 
 
 def test_a_build_outlasts_the_access_token(whole, workload, tmp_path):

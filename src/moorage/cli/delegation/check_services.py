@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict
+from functools import partial
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
@@ -10,6 +11,7 @@ import click
 
 from moorage.cli import completers
 from moorage.cli.options import output_option
+from moorage.cli.output import print_warning
 from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
 
@@ -44,29 +46,36 @@ def check_services(
     """Try a delegated token at every service.
 
     Creates a grant on your project, redeems it with the SVID, sends reads to the endpoints of the catalog, and deletes
-    the grant. Exits with status 1 unless every service works as it does with your own token.
+    the grant. Exits with status 1 unless every service works as it does with your own token. Warns about each
+    service that refuses a grant limited to it.
 
     Without GRANTEE, it grants to a temporary workload. That needs workloads.uploaded_keys, but no SVID.
 
     Example:  moorage delegation check-services Heat --os-cloud member
     """
     from moorage.delegation.admin import service_checks
-    from moorage.delegation.admin.trial_token import SvidFiles, trial_token, workload_trial_token
+    from moorage.delegation.admin.trial_token import SvidFiles, trial_token, try_limited, workload_trial_token
 
     if grantee is None:
-        trial = workload_trial_token(cloud)
+        trial = partial(workload_trial_token, cloud)
     else:
-        trial = trial_token(cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle))
+        trial = partial(trial_token, cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle))
 
-    with trial as token:
-        results = service_checks.check_services(cloud, token, skip)
-        rows = [asdict(check) | verdict._asdict() for check, verdict in results]
+    with trial() as token:
+        results = list(service_checks.check_services(cloud, token, skip))
+
+    rows = []
+    for check, verdict in results:
+        final = try_limited(cloud, trial, check) if verdict.result == "ok" and not check.calls else verdict
+        rows.append(asdict(check) | final._asdict())
 
     columns = {name.upper(): itemgetter(name) for name in ("service", "region", "calls", "result", "detail")}
     print_records(rows, output, columns)
 
     faults = [row for row in rows if row["fix"]]
     if output != "json":
+        for row in filter(itemgetter("warning"), rows):
+            print_warning(f"{row['service']} ({row['url']}): {row['warning']}")
         for row in faults:
             click.echo("\n" + printable(f"{row['service']} ({row['url']}): {row['fix']}"))
 

@@ -18,7 +18,7 @@ from moorage.openstack.clouds import open_cloud
 from moorage.openstack.identity.requests import quoted
 
 from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
-from .service_checks import log_in, read_status
+from .service_checks import Reply, log_in, read
 
 SERVICE_TYPE: Final = "delegation"
 
@@ -43,8 +43,8 @@ class Cloud:
         interface = self._region.get_interface() or "public"
         return dict(catalog.get_endpoints_data(interface=interface, region_name=self._region.get_region_name() or None))
 
-    def status_of(self, url: str, token: str) -> int | None:
-        return read_status(self._session, url, token)
+    def read(self, url: str, token: str) -> Reply:
+        return read(self._session, url, token)
 
     def log_in_as_workload(self, name: str, token: str) -> str:
         return log_in(self._session, self._delegation_url(), self.project_id(), name, token)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import time
 import uuid
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from datetime import timedelta
 from typing import Final, NamedTuple
 
@@ -14,7 +14,7 @@ from joserfc.jwk import ECKey
 from keystoneauth1.exceptions import ClientException
 from keystoneauth1.session import Session
 
-from moorage.core.errors import InputError, RefusedError, TransportError
+from moorage.core.errors import InputError, MoorageError, RefusedError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import SERVICE_GRANT
 from moorage.delegation.models import utcnow
@@ -22,6 +22,7 @@ from moorage.http.tls import client_context, load_client_certificate
 from moorage.openstack.session_tls import use_tls_policy
 
 from .cloud import Cloud
+from .service_checks import NAME_OWN_TYPE, Check, Verdict
 
 _LIFETIME: Final = 900
 """Seconds. The grant expires by itself if the command is killed."""
@@ -36,10 +37,10 @@ class SvidFiles(NamedTuple):
 
 
 @contextmanager
-def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles) -> Iterator[str]:
+def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles, **fields: object) -> Iterator[str]:
     _check_files(svid)
 
-    request = {"grantee_client_id": service["client_id"]}
+    request = {"grantee_client_id": service["client_id"], **fields}
     limit = service["max_grant_lifetime"]
     if limit is None or limit > 2 * _LIFETIME:  # otherwise the service's own limit applies
         request["expires_at"] = _expiry()
@@ -49,16 +50,28 @@ def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles) -> Iterator[
 
 
 @contextmanager
-def workload_trial_token(cloud: Cloud) -> Iterator[str]:
+def workload_trial_token(cloud: Cloud, **fields: object) -> Iterator[str]:
     """Act as the workload's issuer, with a key that exists only in this process."""
     name = f"check-services-{uuid.uuid4().hex[:8]}"
     key = ECKey.generate_key("P-256", {"kid": name})
     grantee = {"name": name, "issuer": _TRIAL_ISSUER, "subject": name, "keys": [key.as_dict(private=False)]}
 
-    with _temporary_grant(cloud, {"grantee_workload": grantee, "expires_at": _expiry()}) as grant:
+    with _temporary_grant(cloud, {"grantee_workload": grantee, "expires_at": _expiry(), **fields}) as grant:
         now = int(time.time())
         claims = {"iss": _TRIAL_ISSUER, "sub": name, "aud": grant["links"]["workload"], "iat": now, "exp": now + 60}
         yield cloud.log_in_as_workload(name, jwt.encode({"alg": "ES256", "kid": name}, claims, key))
+
+
+def try_limited(cloud: Cloud, trial: Callable[..., AbstractContextManager[str]], check: Check) -> Verdict:
+    """Repeat a passed check under a grant for its service alone. A refusal only warns, since other grants work."""
+    limited = f"a grant limited to {check.service_type}"
+    try:
+        with trial(services=[check.service_type]) as token:
+            is_refused = cloud.read(check.url, token).status == 401
+    except (ClientException, MoorageError) as error:
+        return Verdict("ok", warning=f"could not try {limited}: {error}")
+
+    return Verdict("ok", warning=f"refuses {limited}. {NAME_OWN_TYPE.format(check)}" if is_refused else "")
 
 
 def _expiry() -> str:

@@ -46,8 +46,8 @@ class _OwnLogin:
         catalog = cast("BaseIdentityPlugin", self.session.auth).get_access(self.session).service_catalog
         return dict(catalog.get_endpoints_data(interface=self.interface, region_name=self.region))
 
-    def status_of(self, url: str, token: str) -> int | None:
-        return service_checks.read_status(self.session, url, token)
+    def read(self, url: str, token: str) -> service_checks.Reply:
+        return service_checks.read(self.session, url, token)
 
 
 class CheckGrants(command.Command):

@@ -80,6 +80,8 @@ def judge_api(check: Check, verdict: Verdict) -> Finding:
     if check.calls:
         subject += f", calling {check.calls}"
 
+    if verdict.warning:
+        return Finding("warning", subject, verdict.warning)
     if verdict.result == "ok":
         return Finding("ok", subject)
     if verdict.result == "skipped":

@@ -5,10 +5,11 @@ Every request is a read, and the user's token is the control.
 
 from __future__ import annotations
 
+import base64
+import json
 import re
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import astuple, dataclass, replace
-from functools import partial
 from typing import Final, Literal, NamedTuple, Protocol
 from urllib.parse import urlsplit
 
@@ -18,8 +19,6 @@ from keystoneauth1.session import Session
 from os_service_types import ServiceTypes
 
 Result = Literal["ok", "refused", "failed", "unverified", "skipped"]
-StatusOf = Callable[[str], "int | None"]
-"""Sends one request with a token, and returns its status, or None without a response."""
 
 _READS: Final = {
     "alarm": "/v2/alarms?limit=1",
@@ -50,12 +49,27 @@ _SECOND_HOPS: Final = {
     }
 }
 """Reads for which a service calls another with the caller's token and catalog, even in an empty project."""
+_DEFAULT_GROUP: Final = "/v2.0/security-groups?name=default&fields=id&project_id="
+_ADD_ROLE: Final = (
+    "Add {} with `moorage delegation client update NAME --add-max-role {}`,"
+    " or for a workload to workloads.max_roles and to the grant"
+)
+_ADD_READER: Final = _ADD_ROLE.format("the missing role reader", "reader")
+NAME_OWN_TYPE: Final = (
+    "Add {0.service_type} and its aliases to service_types in [delegation_auth], or on the facade end auth_url with"
+    " /services/{0.service_type}/v3, as `moorage delegation configure {0.service}` shows"
+)
 _NOT_NEEDED: Final = {
     "identity": "a delegated token's catalog names the delegation service instead",
     "cloudformation": "its requests are signed, and have no token",
     "placement": "Nova and Neutron call it with their own accounts",
 }
 _VERSION: Final = re.compile(r"/v\d[\d.]*(?=/|$)")
+
+
+class Reply(NamedTuple):
+    status: int | None
+    body: bytes = b""
 
 
 class Cloud(Protocol):
@@ -67,13 +81,21 @@ class Cloud(Protocol):
 
     def endpoints(self) -> dict[str, list[EndpointData]]: ...
 
-    def status_of(self, url: str, token: str) -> int | None: ...
+    def read(self, url: str, token: str) -> Reply: ...
 
 
 class Verdict(NamedTuple):
     result: Result
     detail: str = ""
     fix: str = ""
+    warning: str = ""
+
+
+class _Token(NamedTuple):
+    text: str
+    has_reader: bool
+    services: set[str]
+    """The official types to which it is limited, if any."""
 
 
 @dataclass(frozen=True)
@@ -99,39 +121,60 @@ def log_in(session: Session, endpoint: str, project_id: str, workload: str, toke
     return response.headers["X-Subject-Token"]
 
 
-def read_status(session: Session, url: str, token: str) -> int | None:
-    """Send a GET request with another token. Return its status, or None if there is no response."""
+def read(session: Session, url: str, token: str) -> Reply:
+    """Send a GET request with another token. The status is None if there is no response."""
     headers = {"X-Auth-Token": token}
     try:
         response = session.get(
             url, headers=headers, authenticated=False, redirect=False, raise_exc=False, allow_reauth=False
         )
     except ClientException:
-        return None
-    return response.status_code
+        return Reply(None)
+    return Reply(response.status_code, response.content)
 
 
 def check_services(cloud: Cloud, token: str, skipped: Collection[str]) -> Iterator[tuple[Check, Verdict]]:
     """`skipped` has the names or types of the services that are never called with a delegated token."""
     types = ServiceTypes()
     left_out = {types.get_service_type(name) or name for name in skipped}
-    endpoints = _endpoints(cloud, types)
+    delegated = _parse(token, types)
     working = []
 
-    for endpoint in endpoints:
+    for endpoint in _endpoints(cloud, types):
         if endpoint.service_type in _NOT_NEEDED:
             yield endpoint, Verdict("skipped", _NOT_NEEDED[endpoint.service_type])
         elif endpoint.service in skipped or endpoint.service_type in left_out:
             yield endpoint, Verdict("skipped", "named with --skip")
+        elif delegated.services and endpoint.service_type not in delegated.services:
+            yield endpoint, Verdict("skipped", "not among the grant's services")
         else:
             check = replace(endpoint, url=_join(endpoint.url, _READS.get(endpoint.service_type, _ANY_READ)))
-            verdict = judge(check, partial(cloud.status_of, check.url), cloud.token(), token)
+            verdict = _judge(cloud, check, delegated)
+            if verdict.result == "ok" and _hides_resources(cloud, endpoint, delegated):
+                verdict = Verdict("failed", "its lists omit the project's own resources", _ADD_READER)
             if verdict.result == "ok":
                 working.append(endpoint)
             yield check, verdict
 
-    for check in _second_hops(working, cloud.project_id()):
-        yield check, judge(check, partial(cloud.status_of, check.url), cloud.token(), token)
+    yield from _second_hops(cloud, working, delegated)
+
+
+def _parse(token: str, types: ServiceTypes) -> _Token:
+    claims = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))
+    audience = claims["aud"] if isinstance(claims["aud"], list) else []
+    names = [name for item in audience for name in item.split(":", 2)[2:]]
+
+    has_reader = "reader" in map(str.lower, claims["openstack_context"]["roles"])
+    return _Token(token, has_reader, {types.get_service_type(name) or name for name in names})
+
+
+def _hides_resources(cloud: Cloud, endpoint: Check, token: _Token) -> bool:
+    """Neutron filters a list instead of refusing it. Even an empty project has a default security group."""
+    if token.has_reader or endpoint.service_type != "network":
+        return False
+
+    url = _join(endpoint.url, _DEFAULT_GROUP + cloud.project_id())
+    return cloud.read(url, cloud.token()) != cloud.read(url, token.text)
 
 
 def _endpoints(cloud: Cloud, types: ServiceTypes) -> list[Check]:
@@ -147,13 +190,19 @@ def _endpoints(cloud: Cloud, types: ServiceTypes) -> list[Check]:
     return sorted(found, key=astuple)
 
 
-def _second_hops(working: Collection[Check], project_id: str) -> Iterator[Check]:
+def _second_hops(cloud: Cloud, working: Collection[Check], token: _Token) -> Iterator[tuple[Check, Verdict]]:
     """Try only hops between services that passed, so that each fault is reported once, at its cause."""
     for endpoint in working:
         targets = {"identity"} | {other.service_type for other in working if other.region == endpoint.region}
         for target, path in _SECOND_HOPS.get(endpoint.service_type, {}).items():
             if target in targets:
-                yield replace(endpoint, url=_join(endpoint.url, path.format(project_id=project_id)), calls=target)
+                url = _join(endpoint.url, path.format(project_id=cloud.project_id()))
+                check = replace(endpoint, url=url, calls=target)
+                yield check, _judge(cloud, check, token)
+
+        if endpoint.service_type == "load-balancer":
+            warning = "" if "network" in targets else "new load balancers get HTTP 400 unless network accepts the token"
+            yield replace(endpoint, calls="network"), Verdict("skipped", "only writes make this call", warning=warning)
 
 
 def _join(endpoint: str, path: str) -> str:
@@ -163,36 +212,35 @@ def _join(endpoint: str, path: str) -> str:
     return endpoint.rstrip("/") + path
 
 
-def judge(check: Check, status_of: StatusOf, own_token: str, delegated_token: str) -> Verdict:
+def _judge(cloud: Cloud, check: Check, token: _Token) -> Verdict:
     leave_out = f"if nothing calls it for a user, pass --skip {check.calls or check.service_type}"
 
-    control = status_of(own_token)
+    control = cloud.read(check.url, cloud.token()).status
     if control is None or control >= 500 or control == 401 or (check.calls and control != 200):
         return Verdict("unverified", f"your own token gets {_describe(control)}", f"Repair that, or {leave_out}")
-    if status_of("invalid") == control:
+    if cloud.read(check.url, "invalid").status == control:
         detail = f"an invalid token gets {_describe(control)} too"
         return Verdict("unverified", detail, f"Compare its configuration by hand, and pass --skip {check.service_type}")
 
-    status = status_of(delegated_token)
+    status = cloud.read(check.url, token.text).status
     if status == control:
         return Verdict("ok")
 
     detail = f"{_describe(status)}, where your own token gets {control}"
     configure = f"Apply `moorage delegation configure {check.service}` on all of its API hosts, and restart them"
+    if status == 403:
+        fix = _ADD_ROLE.format("the role that it requires", "ROLE") if token.has_reader else _ADD_READER
+        return Verdict("failed", detail, fix)
     if check.calls:
         fix = (
             f"Upgrade moorage-auth in {check.service}, keep its include_service_catalog on,"
             f" and configure the {check.calls} endpoint that it uses"
         )
         return Verdict("failed", detail, fix)
+    if status == 401 and token.services:
+        return Verdict("refused", detail, f"{NAME_OWN_TYPE.format(check)}. Apply the rest of its output too")
     if status == 401:
         return Verdict("refused", detail, configure)
-    if status == 403:
-        fix = (
-            "Add the role that it requires with `moorage delegation client update NAME --add-max-role ROLE`,"
-            " or for a workload to workloads.max_roles and to the grant"
-        )
-        return Verdict("failed", detail, fix)
     return Verdict(
         "failed", detail, f"Check that {check.service} can reach the delegation service; its log has the cause"
     )
