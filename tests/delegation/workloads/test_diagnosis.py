@@ -97,6 +97,18 @@ async def test_check_flags_standby_grants_and_changes_none(node, facts, ada, clu
     assert (await node.show(departed, token=ada.token))["service_grant"] == departed
 
 
+async def test_check_flags_a_standby_grant_with_other_services(node, ada, cluster, check):
+    await grant(node, ada, cluster.grantee(), services=["compute"])
+    same = await grant(node, BOB, cluster.grantee())
+    other = await grant(node, BOB, cluster.grantee(), services=["image"])
+
+    result = await check(cluster.token(audience(node, "ada")))
+
+    assert not result.error
+    assert f"ok: grant {same['id']} from user: can take over" in result.output
+    assert f"warning: grant {other['id']} from user: a takeover would change the services to image" in result.output
+
+
 async def test_only_a_login_proves_the_signature(node, ada, cluster, check):
     await grant(node, ada, cluster.grantee())
     token = Issuer(kid=cluster.kid).token(audience(node, "ada"))

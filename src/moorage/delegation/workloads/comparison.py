@@ -40,6 +40,8 @@ class GrantComparison(Record):
     differences: tuple[Difference, ...]
     roles: tuple[str, ...] = ()
     """The names of the roles that a login would get now."""
+    services: tuple[str, ...] = ()
+    """The service types to which the grant is limited, if any."""
     unusable_reason: str | None = None
     """A `paused_reason` or `disabled_reason` that applies now, or `temporarily_unavailable`."""
 
@@ -98,5 +100,6 @@ async def _compare_grant(ctx: Context, grant: Grant, token: WorkloadToken) -> Gr
         grantor=grant.grantor_name or grant.grantor_user_id,
         differences=tuple(differences(token, grant, ctx.config)),
         roles=() if isinstance(access, Refusal) else tuple(sorted(access.roles.values())),
+        services=grant.services,
         unusable_reason=access.cause if isinstance(access, Refusal) else None,
     )

@@ -47,9 +47,13 @@ def _judge_grant(grant: Json, active: Json | None) -> list[Finding]:
         return [Finding("ok", subject, f"is used, with the roles {', '.join(grant['roles'])}")]
     if faults:
         return [Finding("warning", subject, f"cannot take over: {fault}") for fault in faults]
-    if grant["roles"] != active["roles"]:
-        return [Finding("warning", subject, f"a takeover would change the roles to {', '.join(grant['roles'])}")]
-    return [Finding("ok", subject, "can take over")]
+
+    changes = [
+        Finding("warning", subject, f"a takeover would change the {field} to {', '.join(grant[field]) or 'all'}")
+        for field in ("roles", "services")
+        if grant.get(field) != active.get(field)
+    ]
+    return changes or [Finding("ok", subject, "can take over")]
 
 
 def _faults(grant: Json) -> list[str]:
