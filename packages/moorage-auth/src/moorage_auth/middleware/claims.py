@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import datetime, timezone
+from functools import lru_cache
 from typing import Any
 
 from moorage_auth.exceptions import TokenRejected
@@ -109,6 +110,7 @@ def _check_delegation(claims: Json, delegation: Json) -> None:
         raise TokenRejected("auth_method: unknown")
 
 
+@lru_cache(maxsize=256)
 def _timestamp(seconds: int) -> str:
     return datetime.fromtimestamp(seconds, timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.000000Z")
 
