@@ -116,7 +116,7 @@ def restarts(cluster):
 
 def test_a_pod_logs_in_across_a_restart_until_its_grant_is_deleted(cluster, delegation, service_pod, grant, pod):
     _, grantor = delegation.keystone.login(scope=ADMIN_PROJECT)
-    granted = {"uid": CLIENT_USER, "project": grantor["project"]["id"], "roles": ["member", "reader"]}
+    granted = {"uid": CLIENT_USER, "project": grantor["project"]["id"], "roles": ["actor:workload", "member", "reader"]}
     assert log_in(cluster) == granted
 
     events = json.loads(delegation.command(service_pod, "audit", "--grant", grant["id"], "-o", "json"))

@@ -210,7 +210,7 @@ def test_init_and_serve_start_a_service_even_while_keystone_is_down(tmp_path):
 
 
 async def test_a_grant_is_limited_to_a_service(run, service, alice):
-    created = json.loads(await run(f"grant create {service.client_ids['heat']} --service image -o json", alice))
+    created = await run(f"grant create {service.client_ids['heat']} --service image -o json", alice)
 
     assert (await service.redeem(created)).claims["aud"] == ["openstack-apis:default:image"]
     assert "image" in await run("grant list", alice)
