@@ -185,6 +185,19 @@ def test_a_pipelines_stack_survives_a_rotation(whole):
     assert created.has_event("application credential")
 
 
+def test_labels_do_not_keep_a_pipelines_stack_from_a_trust(whole):
+    owner = whole.cloud.user("member")
+    with trusts_forbidden(whole):
+        stack = Stack(whole, pipeline(owner), "port")
+    assert whole.credentials(owner) == ["grant"]
+
+    stack.user = pipeline(owner)
+    stack.update()
+
+    assert whole.credentials(owner) == ["trust"]
+    stack.scale_up()
+
+
 def test_without_trusts_an_update_moves_the_grant_to_the_next_credential(whole):
     owner = whole.cloud.user("member")
     first = pipeline(owner, expires_at="2099-01-01T00:00:00")
