@@ -15,7 +15,7 @@ from .options import config_option, run
 
 @click.command()
 @click.argument("directory", type=click.Path(file_okay=False, path_type=Path))
-@click.option("--dev", is_flag=True, help="Create a local CA and SVIDs instead of using SPIRE. For trials only.")
+@click.option("--dev", is_flag=True, help="Create a local CA and SVIDs instead of using SPIRE. Not for production.")
 @click.option("--auth-url", envvar="OS_AUTH_URL", help="URL of Keystone. Default: OS_AUTH_URL.")
 @click.option("--username", default="delegation", help="The service's Keystone account.")
 @click.option("--password-file", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="Its password.")
@@ -38,7 +38,7 @@ def init(context: click.Context, /, directory: Path, dev: bool, **flags: Any) ->
 
     If DIRECTORY already has a delegation.conf, only the store that it names is created. Nothing is overwritten.
 
-    Example:  moorage delegation init trial --dev --password-file password
+    Example:  moorage delegation init sandbox --dev --password-file password
     """
     from moorage.delegation import bootstrap
     from moorage.delegation.config import load_config
