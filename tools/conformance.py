@@ -136,7 +136,10 @@ def _own_program(name: str) -> GoModule:
 
 SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
 PROVIDER = "terraform-provider-openstack"
-CINDER_CSI = {"cinder-csi-plugin": "k8s.io/cloud-provider-openstack/cmd/cinder-csi-plugin"}
+CLOUD_PROVIDER = {
+    name: f"k8s.io/cloud-provider-openstack/cmd/{name}"
+    for name in ("cinder-csi-plugin", "openstack-cloud-controller-manager")
+}
 SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "etcd": GoModule("etcd", "3.5.21", {"etcd": "go.etcd.io/etcd/server/v3"}),
     "kubernetes": _kubernetes("1.34.3"),
@@ -149,7 +152,7 @@ SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "opa": CondaPackages("opa", "1.17.0", ("opa=1.17.0",)),
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
-    "cinder-csi": GoModule("cinder-csi", "1.36.0", CINDER_CSI, UNOPTIMIZED),
+    "cinder-csi": GoModule("cinder-csi", "1.36.0", CLOUD_PROVIDER, UNOPTIMIZED),
     "gophercloud": _own_program("gophercloud-client"),
     "opentofu": CondaPackages("opentofu", "1.11.5", ("opentofu=1.11.5",)),
     "gateway-api": GoManifests("gateway-api", "1.6.1", "sigs.k8s.io/gateway-api", "config/crd/standard"),

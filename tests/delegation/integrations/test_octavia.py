@@ -1,70 +1,24 @@
 """Octavia's API with the settings that `configure octavia` prints. It has no-op drivers, and no workers."""
 
 import asyncio
-import configparser
-import os
 import uuid
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 
 import pytest
 import requests
 from tests.delegation.harness import running_service, spiffe_id
-from tests.delegation.integrations.wsgi import SERVE
 from tests.delegation.workloads.harness import CEILING, Issuer, grant, log_in
-from tests.real import environments
-from tests.real.ports import free_port
-from tests.real.process import Command, running
+from tests.real.cloud import cluster_apis
 
 from moorage.delegation.admin.snippets import Svid, snippets
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
 
-CONF = """\
-[DEFAULT]
-transport_url = fake:/
-[api_settings]
-enabled_provider_drivers = noop_driver:No-op
-default_provider_driver = noop_driver
-[controller_worker]
-network_driver = network_noop_driver
-[database]
-# SQLite has no pool.
-pool_timeout =
-[certificates]
-cert_manager = local_cert_manager
-"""
-CREATE_TABLES = """
-import sys, sqlalchemy
-from octavia.db import base_models, models
-rows = {models.ProvisioningStatus: "PENDING_CREATE", models.OperatingStatus: "OFFLINE", models.LBTopology: "SINGLE"}
-with sqlalchemy.create_engine(sys.argv[1]).begin() as connection:
-    base_models.BASE.metadata.create_all(connection)
-    for model, name in rows.items():
-        connection.execute(sqlalchemy.insert(model).values(name=name))
-"""
 
-
-@contextmanager
 def octavia(folder, cloud, config):
-    venv = environments.environment(environments.ROOT / "locks/octavia.txt")
-    python = str(venv / "bin/python")
-    database = f"sqlite:///{folder}/octavia.db"
-    environments.run(python, "-c", CREATE_TABLES, database)
-
-    conf = configparser.ConfigParser(interpolation=None)
-    conf.read_string(CONF)
-    conf.read_dict({"database": {"connection": database}, "keystone_authtoken": cloud.authtoken_options})
-    conf["DEFAULT"]["log_file"] = str(folder / "api.log")
-    for snippet in snippets("octavia", config, Svid(spiffe_id("octavia"), "unused", "unused", "unused"), "filter"):
-        conf.read_string(snippet.text)
-    with (folder / "octavia.conf").open("w") as file:
-        conf.write(file)
-
-    port = free_port()
-    argv = [python, "-c", SERVE, f"--config-file={folder}/octavia.conf", str(port), conf["uwsgi"]["module"]]
-    env = {"PATH": os.defpath, "PYTHONPATH": str(environments.install_moorage_auth(venv, folder / "plugins"))}
-    with running(Command("octavia", argv, folder, env), port=port, limit=180):
-        yield f"http://127.0.0.1:{port}"
+    parts = snippets("octavia", config, Svid(spiffe_id("octavia"), "unused", "unused", "unused"), "filter")
+    printed = [(part.target, part.text) for part in parts]
+    return cluster_apis.octavia(folder, {"keystone_authtoken": cloud.authtoken_options}, printed)
 
 
 async def test_workload_creates_a_load_balancer_and_an_outage_spares_its_grantor(cloud, tmp_path):

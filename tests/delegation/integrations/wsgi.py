@@ -3,14 +3,6 @@
 import webob
 from oslo_config import cfg
 
-SERVE = """
-import pkgutil, sys
-from wsgiref.simple_server import make_server
-module, port = sys.argv.pop(), int(sys.argv.pop())
-make_server("127.0.0.1", port, pkgutil.resolve_name(module)).serve_forever()
-"""
-"""Serves an API in a process of its own. The API parses the arguments that precede the port and the module."""
-
 
 def echo(environ, start_response):
     return webob.Response(json=dict(webob.Request(environ).headers))(environ, start_response)

@@ -131,8 +131,11 @@ class WholeCloud(Deployment):
 
     # --- users' requests
 
+    def url(self, api):
+        return self.services.url(api)
+
     def send(self, user, method, api, path, body=None, token=""):
-        url = self.services.url(api) % {"project_id": user.project_id} + path
+        url = self.url(api) % {"project_id": user.project_id} + path
         return requests.request(method, url, json=body, headers={"X-Auth-Token": token or user.token}, timeout=400)
 
     def call(self, *request, **options):

@@ -9,14 +9,21 @@ import grpc
 import pytest
 from tests.delegation.whole_cloud.cinder_csi import csi_controller, failed_start
 from tests.delegation.whole_cloud.deployment import reconfigured
-from tests.delegation.whole_cloud.workloads import AGENT, ClientError, Workload, WorkloadCloud, gophercloud
+from tests.delegation.whole_cloud.workloads import (
+    AGENT,
+    ClientError,
+    Workload,
+    WorkloadCloud,
+    gophercloud,
+    sidecar,
+    write_token,
+)
 from tests.delegation.workloads.existing_conf import convert
 from tests.real.certificates import signing_pair
 from tests.real.cloud.services import merge
 from tests.real.delegation.cloud import running_cloud
 from tests.real.keystone import PASSWORD
 from tests.real.kubernetes import kubernetes
-from tests.real.process import Command, running
 from tests.real.service_accounts import ServiceAccount
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]
@@ -48,13 +55,6 @@ def workload(whole, account):
     return Workload(whole, account)
 
 
-def write_token(workload, folder, pod):
-    """Replace the token file atomically, as the kubelet does."""
-    staged = folder / "token.new"
-    staged.write_text(workload.account.token(workload.url, lifetime=3600, pod=pod))
-    return staged.replace(folder / "token")
-
-
 @contextmanager
 def direct(workload, token_file):
     with gophercloud(workload.variables(token_file.read_text())) as client:
@@ -65,14 +65,6 @@ def direct(workload, token_file):
 def inside_agent(workload, token_file):
     with gophercloud({}, wrapper=(*AGENT, workload.url, "--token-file", token_file, "--")) as client:
         yield client
-
-
-@contextmanager
-def sidecar(workload, token_file):
-    clouds_file = token_file.parent / "shared" / "clouds.yaml"
-    argv = [*AGENT, workload.url, "--token-file", str(token_file), "--dir", str(clouds_file.parent)]
-    with running(Command("agent", argv, token_file.parent, env={}), ready=clouds_file.exists):
-        yield clouds_file
 
 
 @contextmanager
@@ -149,16 +141,16 @@ def test_existing_cinder_csi_moves_to_a_grant_and_back(whole, workload, tmp_path
         assert "Could not find Application Credential: workload." in failed_start(conf)
 
         conf.write_text(converted)
-        with csi_controller(conf) as list_volumes:
-            assert volume_id in list_volumes()
+        with csi_controller(conf) as csi:
+            assert volume_id in csi.list_volumes()
 
             workload.revoke()
             workload.outlive_access_token()
             with pytest.raises(grpc.RpcError, match="401"):
-                list_volumes()
+                csi.list_volumes()
 
-    with csi_controller(tmp_path / "old.conf") as list_volumes:
-        assert volume_id in list_volumes()
+    with csi_controller(tmp_path / "old.conf") as csi:
+        assert volume_id in csi.list_volumes()
 
 
 def test_member_tries_each_api_without_spiffe(whole, workload, tmp_path):

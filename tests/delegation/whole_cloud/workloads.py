@@ -7,6 +7,7 @@ import time
 from contextlib import contextmanager
 from datetime import datetime
 
+import requests
 from tests.real.cloud.services import merge
 from tests.real.delegation.deployment import BIN
 from tests.real.environments import ROOT
@@ -46,17 +47,18 @@ class WorkloadCloud(WholeCloud):
 
 
 class Workload:
-    """A new member's grant to a service account."""
+    """A new member's grant to a service account, limited to `services` if there are any."""
 
     name = "csi"
 
-    def __init__(self, whole, account):
+    def __init__(self, whole, account, services=()):
         self.whole = whole
         self.account = account
         self.grantor = whole.cloud.user("member")
         whole.add_cloud("grantor", auth=whole.account(self.grantor.name, project_id=self.grantor.project_id))
 
         options = f"--kubeconfig {account.cluster.kubeconfig} --service-account {account.namespace}/{account.name}"
+        options += "".join(f" --service {service}" for service in services)
         self.grant = json.loads(self._grant_command(f"create --workload {self.name} {options} -f json"))
         self.url = self.grant["workload_url"]
 
@@ -73,6 +75,16 @@ class Workload:
             "OS_APPLICATION_CREDENTIAL_SECRET": token,
         }
 
+    def log_in(self):
+        credential = {"id": self.grant["application_credential_id"], "secret": self.account.token(self.url)}
+        identity = {"methods": ["application_credential"], "application_credential": credential}
+        return requests.post(f"{self.grant['auth_url']}/auth/tokens", json={"auth": {"identity": identity}})
+
+    def access_token(self):
+        response = self.log_in()
+        assert response.ok, response.text
+        return response.headers["X-Subject-Token"]
+
     def _logins(self):
         return [
             event for event in self.whole.audit("service_grant.redeem") if event["target"]["id"] == self.grant["id"]
@@ -88,6 +100,21 @@ class Workload:
         expiry = datetime.fromisoformat(logins[-1]["eventTime"]).timestamp() + ACCESS_TOKEN_LIFETIME
         wait_for(lambda: time.time() > expiry, "the access token has expired")
         return len(logins)
+
+
+def write_token(workload, folder, pod=""):
+    """Replace the token file atomically, as the kubelet does."""
+    staged = folder / "token.new"
+    staged.write_text(workload.account.token(workload.url, lifetime=3600, pod=pod))
+    return staged.replace(folder / "token")
+
+
+@contextmanager
+def sidecar(workload, token_file):
+    clouds_file = token_file.parent / "shared" / "clouds.yaml"
+    argv = [*AGENT, workload.url, "--token-file", str(token_file), "--dir", str(clouds_file.parent)]
+    with running(Command("agent", argv, token_file.parent, env={}), ready=clouds_file.exists):
+        yield clouds_file
 
 
 class ClientError(Exception):

@@ -46,7 +46,7 @@ def environment():
     return environments.environment(environments.ROOT / "locks" / "cloud.txt")
 
 
-def _read(path):
+def read(path):
     parser = configparser.ConfigParser(interpolation=None, default_section="unused")
     parser.read(path)
     return parser
@@ -54,7 +54,7 @@ def _read(path):
 
 def merge(path, change):
     """Merge INI text, or options by section, into a file."""
-    parser = _read(path)
+    parser = read(path)
 
     if isinstance(change, str):
         parser.read_string(change)
@@ -186,7 +186,7 @@ class Services:
 
     def _compute_conf(self):
         """Nova forbids database settings on a compute node, where they can crash its start."""
-        parser = _read(self.conf("nova"))
+        parser = read(self.conf("nova"))
         for section in ("database", "api_database"):
             parser.remove_section(section)
 

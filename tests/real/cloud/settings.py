@@ -28,7 +28,7 @@ def _login(cloud, name):
     }
 
 
-def _account(cloud, name):
+def service_account(cloud, name):
     return _login(cloud, name) | {"project_name": "service", "project_domain_id": "default"}
 
 
@@ -49,7 +49,7 @@ def common(cloud, name):
         "oslo_messaging_rabbit": {"heartbeat_timeout_threshold": 0},
         "oslo_messaging_notifications": {"driver": "noop"},
         "keystone_authtoken": {
-            **_account(cloud, name),
+            **service_account(cloud, name),
             "www_authenticate_uri": cloud.keystone_url,
             "service_token_roles_required": True,
         },
@@ -59,7 +59,7 @@ def common(cloud, name):
 def specific(cloud, name):
     folder = cloud.folder / name
     paste = folder / "api-paste.ini"
-    account = _account(cloud, name)
+    account = service_account(cloud, name)
     service_user = account | {"send_service_user_token": True}
     key_manager = {"key_manager": {"backend": "barbican"}, "barbican": {"auth_endpoint": cloud.keystone_url}}
     stores = ("local", "os_glance_staging_store", "os_glance_tasks_store")
