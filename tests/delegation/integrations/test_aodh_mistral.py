@@ -186,7 +186,8 @@ def test_an_aodh_alarm_acts_under_a_grant(site, webhook):
             aodh.publish(name, owner.project_id)
             path, user_id, roles = webhook.calls.get(timeout=60)
             assert (path, user_id) == (f"/{name}", user.id)
-            assert sorted(roles.split(",")) == ["actor:service", f"actor:service:{client_id}", "member", "reader"]
+            labels = ["actor:service", f"actor:service:{client_id}"] if path == "/new" else []
+            assert sorted(roles.split(",")) == [*labels, "member", "reader"]
         assert site.redemptions() == {(owner.id, client_id)}
 
         owner.unassign("member")

@@ -359,6 +359,16 @@ def test_a_narrowed_token_needs_the_matching_service_type(build):
     assert build(service_type="image")(token).status_code == 401
     assert build(service_type="volumev3")(token).status_code == 200
     assert build(delegation_service_types="block-storage,volumev3")(token).status_code == 200
+    assert build(service_type="volume")(token).status_code == 200
+
+
+def test_token_for_another_service_is_attributed_in_the_log(build, caplog):
+    token = forge({"aud": ["openstack-apis:a:volumev3"], "jti": "known-id"})
+
+    assert build(service_type="image")(token).status_code == 401
+
+    assert all(word in caplog.text for word in ("known-id", "volumev3", "image"))
+    assert token not in caplog.text
 
 
 @pytest.mark.parametrize("option", [{"delegation_domain_ids": "b"}, {"delegation_require_project_domain_match": "yes"}])

@@ -80,6 +80,8 @@ def restore(
         if lost:
             click.echo(f"{kind} lost because they were created after the backup: {len(lost)}. Create them again")
             print_table(("GRANT", "USER", "PROJECT", "GRANTEE"), lost)
+    if replayed.lost_grants:
+        click.echo("`moorage delegation audit --grant GRANT -o json` shows the roles and services that each one had")
 
     for client in replayed.lost_clients:
         click.echo(

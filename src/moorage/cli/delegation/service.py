@@ -137,6 +137,8 @@ def check(config_path: Path) -> None:
             " it. Set it to true, which also disables the grants of credentials that are already deleted",
             err=True,
         )
+    if not config.delegation.actor_labels:
+        click.echo("note: delegation.actor_labels: is off, so `not role:actor:...` in a policy stops nobody", err=True)
     if "audit_retention_days" not in config.delegation.model_fields_set:
         click.echo(
             "warning: delegation.audit_retention_days: is not set, so the audit log grows until its disk is full."

@@ -10,6 +10,7 @@ import webob
 import webob.exc
 from keystoneauth1.exceptions import ClientException
 from keystonemiddleware import auth_token
+from os_service_types import ServiceTypes
 
 from moorage_auth.exceptions import TokenRejected, Unavailable
 from moorage_auth.transport import Json, Transport
@@ -39,7 +40,7 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         self._validator = Validator(
             Issuers(transport),
             options["public_endpoint"],
-            service_types=options["service_types"] or ([own_type] if own_type else []),
+            service_types=_with_aliases(options["service_types"] or ([own_type] if own_type else [])),
             domain_ids=frozenset(options["domain_ids"]),
             require_project_domain_match=options["require_project_domain_match"],
             clock_skew=options["clock_skew"],
@@ -119,6 +120,13 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
             raise
         except ClientException as error:
             raise Unavailable(f"Cannot log in with this service's account: {error}") from None
+
+
+def _with_aliases(service_types: list[str]) -> list[str]:
+    """A token spells a type as the catalog does, such as volumev3 for block-storage."""
+    authority = ServiceTypes(warn=False)
+    aliases = {alias for name in service_types for alias in authority.get_all_types(name)}
+    return sorted({*service_types, *aliases})
 
 
 def _outage_response(error: Unavailable) -> webob.exc.HTTPServiceUnavailable:

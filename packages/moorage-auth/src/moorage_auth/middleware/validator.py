@@ -88,6 +88,12 @@ def verified_payload(token: str, key: jwt.PyJWK, domain_id: str, audiences: tupl
         claims = jwt.decode(
             token, key.key, [ALGORITHM], audience=audiences, leeway=clock_skew, options={"verify_exp": False}
         )
+    except jwt.InvalidAudienceError as error:
+        signed = jwt.decode(token, options={"verify_signature": False})  # the signature was checked before the audience
+        raise TokenRejected(
+            f"{type(error).__name__}: token {signed.get('jti')!r} of {signed.get('act')!r} is for {signed['aud']!r},"
+            f" and service_types accepts {list(audiences)}"
+        ) from None
     except (jwt.PyJWTError, TypeError, OverflowError) as error:
         raise TokenRejected(type(error).__name__) from None
 
