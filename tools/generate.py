@@ -36,6 +36,7 @@ def with_version() -> dict[str, str]:
 def generated() -> dict[str, str]:
     """Map repository-relative paths to their generated text."""
     import chart
+    import reference_audit
     from images import RECIPES
     from reference import pages
 
@@ -52,6 +53,7 @@ def generated() -> dict[str, str]:
         recipe = load(ROOT / folder)
         files[f"deploy/images/{name}/Containerfile"] = containerfile(recipe)
     files |= {f"docs/reference/{name}": text for name, text in pages().items()}
+    files[reference_audit.PAGE] = reference_audit.with_tables((ROOT / reference_audit.PAGE).read_text(encoding="utf-8"))
 
     # Neither distribution may import the other.
     for source, copy in (

@@ -12,20 +12,8 @@ from moorage.keystone.types.backend import ADOPT
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.kube.resources import CRDS
-from moorage.runtime.manifests.offline import lint
+from moorage.runtime.manifests.offline import Finding, lint
 from moorage.schema import Kind
-
-
-class Finding(NamedTuple):
-    """A finding about an object or, if `namespace` is empty, about the CRD or cluster-scoped object `name`."""
-
-    kind: str
-    namespace: str
-    name: str
-    severity: Literal["error", "warning"]
-    path: str
-    rule: str
-    message: str
 
 
 class Report(NamedTuple):
@@ -38,7 +26,9 @@ class Report(NamedTuple):
         return all(finding.severity != "error" for finding in self.findings)
 
     def to_wire(self) -> JsonObject:
-        return {"safe": self.safe, "objects": self.objects, "findings": [item._asdict() for item in self.findings]}
+        fields = [name for name in Finding._fields if name not in ("file", "document")]  # live objects have neither
+        rows = [{name: getattr(finding, name) for name in fields} for finding in self.findings]
+        return {"safe": self.safe, "objects": self.objects, "findings": rows}
 
 
 async def check(client: Client, namespace: str) -> Report:
@@ -71,10 +61,7 @@ async def check(client: Client, namespace: str) -> Report:
             findings += _unadopted(obj)
 
     # Admit them as new objects. An update is allowed to keep invalid values, which would hide them.
-    findings += [
-        Finding(item.kind, item.namespace, item.name, item.severity, item.path, item.rule, item.message)
-        for item in lint([("", 0, obj) for obj in pruned], (), ADMISSIONS).findings
-    ]
+    findings += lint([("", 0, obj) for obj in pruned], (), ADMISSIONS).findings
     return Report(count, tuple(sorted(findings, key=lambda item: (item.namespace, item.kind, item.name))))
 
 
@@ -150,4 +137,4 @@ def _unadopted(obj: JsonObject) -> Iterator[Finding]:
 
 def _about(obj: JsonObject, severity: Literal["error", "warning"], path: str, rule: str, message: str) -> Finding:
     key = key_of(obj)
-    return Finding(obj["kind"], key.namespace, key.name, severity, path, rule, message)
+    return Finding("", 0, obj["kind"], key.namespace, key.name, severity, path, rule, message)

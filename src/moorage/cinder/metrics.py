@@ -8,8 +8,9 @@ from typing import Final
 
 from prometheus_client import Counter, Gauge, Histogram
 
-from moorage.cinder.audit.findings import SEVERITY, Finding
+from moorage.cinder.audit.findings import KINDS
 from moorage.core.meta import Key
+from moorage.openstack.audit.findings import Finding
 
 _CINDER: Final = ("cinder", "namespace")
 _BACKEND: Final = ("backend", "namespace")
@@ -56,10 +57,10 @@ _reported: dict[tuple[str, Key], set[str]] = {}
 def set_findings(kind: str, key: Key, findings: Sequence[Finding] | None) -> None:
     ids = [finding.id for finding in findings or ()]
     for id in _reported.pop((kind, key), set()).difference(ids):
-        FINDINGS.remove(kind, key.namespace, key.name, id, SEVERITY[id])
+        FINDINGS.remove(kind, key.namespace, key.name, id, KINDS[id].severity)
 
     for id in set(ids):
-        FINDINGS.labels(kind, key.namespace, key.name, id, SEVERITY[id]).set(ids.count(id))
+        FINDINGS.labels(kind, key.namespace, key.name, id, KINDS[id].severity).set(ids.count(id))
         _reported.setdefault((kind, key), set()).add(id)
 
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import click
 
 from moorage.cli import completers
@@ -12,7 +10,7 @@ from moorage.cli.options import (
     Output,
     output_option,
 )
-from moorage.cli.output import check_summary
+from moorage.cli.output import check_summary, print_json
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
@@ -51,10 +49,10 @@ def command(
         result = lint_files(all_paths(filenames, paths), old, prune=prune)
     except InputError as error:
         if output is Output.json:
-            click.echo(json.dumps(unreadable(str(error)), ensure_ascii=False))
+            print_json(unreadable(str(error)), one_line=True)
         raise
     if output is Output.json:
-        click.echo(json.dumps(result.to_wire(strict=strict), ensure_ascii=False))
+        print_json(result.to_wire(strict=strict), one_line=True)
     else:
         for note in result.notes:
             click.echo(printable(str(note)), err=True)

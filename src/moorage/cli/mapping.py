@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import click
 
 from moorage.cli import completers
@@ -11,6 +9,7 @@ from moorage.cli.options import (
     Output,
     output_option,
 )
+from moorage.cli.output import print_json
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
@@ -62,7 +61,7 @@ def try_login(file: str, claims: str | None, claim: tuple[str, ...], name: str |
     else:
         trial = try_backend(found, given, search)
     if output is Output.json:
-        click.echo(json.dumps(trial_json(trial), ensure_ascii=False))
+        print_json(trial_json(trial), one_line=True)
     else:
         for line in trial_lines(trial):
             click.echo(printable(line))

@@ -9,10 +9,11 @@ import sys
 import textwrap
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Protocol
 
 import click
 
+from moorage.cli.options import Output
 from moorage.core.durations import format_age
 from moorage.core.printable import printable
 
@@ -85,8 +86,22 @@ def print_warning(text: str) -> None:
     click.echo(printable(f"warning: {text}"), err=True)
 
 
-def print_json(value: Any) -> None:
-    click.echo(json.dumps(value, ensure_ascii=False, indent=2))
+def print_json(value: Any, *, one_line: bool = False, ascii_only: bool = False) -> None:
+    """`ascii_only` keeps names from a cloud, directory or provider from controlling the terminal."""
+    click.echo(json.dumps(value, ensure_ascii=ascii_only, indent=None if one_line else 2))
+
+
+class Printable(Protocol):
+    def to_wire(self) -> object: ...
+
+    def to_text(self) -> str: ...
+
+
+def print_report(report: Printable, output: Output) -> None:
+    if output is Output.json:
+        print_json(report.to_wire(), ascii_only=True)
+    else:
+        click.echo(report.to_text())
 
 
 def age(since: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,6 +11,7 @@ from moorage.app.cluster import Target, with_client
 from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import Output, allowed_networks_option, context_option, namespace_option, output_option
+from moorage.cli.output import print_report
 from moorage.cli.state import check_state_options, current_option, out_option, prune_option, state_option
 
 if TYPE_CHECKING:
@@ -115,8 +115,7 @@ def command(
         else:
             report = asyncio.run(work(None, namespace or "default"))
 
-    # JSON is ASCII, so that a name from the cloud cannot control the terminal.
-    click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
+    print_report(report, output)
     raise click.exceptions.Exit(_exit_status(report))
 
 

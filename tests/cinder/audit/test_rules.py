@@ -7,7 +7,7 @@ import pytest
 
 from moorage.cinder.audit import image_checks
 from moorage.cinder.audit.checks import find_faults
-from moorage.cinder.audit.findings import SEVERITY, Action
+from moorage.cinder.audit.findings import KINDS, Action
 from moorage.cinder.audit.placement import Request, causes, place
 from moorage.cinder.audit.snapshot import STARTED_AT, Pool, Service, Snapshot, Usage, VolumeType
 from moorage.cinder.audit.volume import Volume
@@ -110,7 +110,7 @@ def test_the_closest_pool_gives_the_cause(size, expected):
 def test_the_reference_lists_every_finding_and_repair():
     page = (Path(__file__).parents[3] / "docs/reference/audit.md").read_text()
 
-    assert [id for id, severity in SEVERITY.items() if f"| `{id}` | {severity} |" not in page] == []
+    assert [id for id, kind in KINDS.items() if f"| `{id}` | {kind.severity} |" not in page] == []
     assert [action for action in Action if f"`{action}`" not in page] == []
 
 

@@ -15,13 +15,12 @@ from moorage.core.printable import printable
 from moorage.core.remote_errors import RemoteError
 from moorage.core.spelling import did_you_mean
 from moorage.core.timestamps import format_timestamp
-from moorage.openstack.audit.findings import Gap, Repair, reaches
+from moorage.openstack.audit.findings import Finding, Gap, Repair
 
-from . import checks, image_checks
+from . import checks, findings, image_checks
 from .collect import ALL_PROJECTS, Collector, shows_internals, time_from, volume_from
 from .explanation import Cause, Explanation
 from .facts import Presence, facts_of
-from .findings import Finding
 from .placement import Fit, Request, causes, place, unevaluated_filters
 from .repairs.placement import repair_type
 from .snapshot import Snapshot, Usage, VolumeType
@@ -53,8 +52,8 @@ def explain_request(collector: Collector, type_name: str | None, size: int, zone
         explanation.causes += _size_limits(volume_type, size)
         _add_placement(collector, Request(volume_type, size, zone), explanation)
 
-    relevant = ("scheduler-down",) if type_name else ("scheduler-down", "default-type-missing")
-    explanation.causes += [_cause(finding) for finding in checks.find_faults(snapshot) if finding.id in relevant]
+    relevant = (findings.SCHEDULER_DOWN,) if type_name else (findings.SCHEDULER_DOWN, findings.DEFAULT_TYPE_MISSING)
+    explanation.causes += [_cause(finding) for finding in checks.find_faults(snapshot) if finding.kind in relevant]
     return explanation
 
 
@@ -143,15 +142,15 @@ def _faults_of(snapshot: Snapshot, volume: Volume) -> list[Finding]:
 
 
 def _affects(finding: Finding, volume: Volume) -> bool:
-    if finding.id == "scheduler-down":
+    if finding.kind == findings.SCHEDULER_DOWN:
         return not volume.is_settled
     if not volume.pool or finding.backend != backend_of(volume.pool):
         return False
 
     # An extension passes through the scheduler, and fails for the same reasons as a new volume.
-    if finding.id in ("pool-oversubscribed", "pool-nearly-full", "service-disabled"):
+    if finding.kind in (findings.POOL_OVERSUBSCRIBED, findings.POOL_NEARLY_FULL, findings.SERVICE_DISABLED):
         return volume.status == "error_extending"
-    return reaches(finding, "verify")
+    return finding.reaches("verify")
 
 
 def _size_limits(volume_type: VolumeType, size: int) -> list[Cause]:

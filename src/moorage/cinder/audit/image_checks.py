@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from moorage.openstack.audit.findings import Gap
+from moorage.openstack.audit.findings import Finding, Gap
 
+from . import findings
 from .facts import Presence, facts_of
-from .findings import Finding
 from .images import GIB, Image, Storage
 from .repairs import images as repairs
 from .repairs.proof import name_images
@@ -37,7 +37,7 @@ def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
     facts = facts_of(snapshot, volume)
     if facts.presence is Presence.MISSING and snapshot.storage is not None:
         message = f"{snapshot.storage.stores[volume.backend].label} has no image for it, or cannot open that"
-        yield Finding("image-missing", f"volume {volume.id}", message, repairs.find_image(facts), volume.backend)
+        yield findings.IMAGE_MISSING.found(f"volume {volume.id}", message, repairs.find_image(facts), volume.backend)
 
     image = facts.image
     if image is None or facts.presence is not Presence.PRESENT:
@@ -46,9 +46,11 @@ def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
     size = f"{image.bytes} bytes" if image.bytes and image.bytes % GIB else f"{image.gib} GiB"
     sizes = f"it has {size}, and the database gives volume {volume.id} {volume.size} GiB"
     if _is_larger(image, volume):
-        yield Finding("image-larger", image.label, sizes, repairs.record_size(snapshot, volume, image), volume.backend)
+        yield findings.IMAGE_LARGER.found(
+            image.label, sizes, repairs.record_size(snapshot, volume, image), volume.backend
+        )
     elif image.is_smaller_than(volume):
-        yield Finding("image-smaller", image.label, sizes, repairs.grow_image(volume, image), volume.backend)
+        yield findings.IMAGE_SMALLER.found(image.label, sizes, repairs.grow_image(volume, image), volume.backend)
 
 
 def unchecked_sizes(snapshot: Snapshot, volumes: Iterable[Volume]) -> Iterator[Gap]:
@@ -90,7 +92,7 @@ def _unused(snapshot: Snapshot, storage: Storage, image: Image) -> Iterator[Find
         is_last_copy = any(facts_of(snapshot, volume).image is None for volume in namesakes)
         if not is_busy and not is_last_copy and not _has_clones(storage, image):
             message = f"its volume was deleted, and it keeps up to {image.gib} GiB; only a clone would need it"
-            yield Finding("image-of-deleted-volume", image.label, message, repairs.trash_deleted(image), backend)
+            yield findings.IMAGE_OF_DELETED_VOLUME.found(image.label, message, repairs.trash_deleted(image), backend)
 
     elif not namesakes or not image.is_exact:
         message = f"no volume in the database has these {image.gib} GiB"
@@ -98,13 +100,13 @@ def _unused(snapshot: Snapshot, storage: Storage, image: Image) -> Iterator[Find
         repair = (
             repairs.compare_copy(snapshot, namesakes[0], image) if namesakes else repairs.adopt_image(snapshot, image)
         )
-        yield Finding("image-unknown", image.label, message, repair, backend)
+        yield findings.IMAGE_UNKNOWN.found(image.label, message, repair, backend)
 
     elif not is_busy:
         volume = namesakes[0]
         message = f"the database places volume {volume.id} on {volume.backend or 'no backend'}"
         repair = repairs.compare_copy(snapshot, volume, image)
-        yield Finding("image-of-other-backend", image.label, message, repair, backend)
+        yield findings.IMAGE_OF_OTHER_BACKEND.found(image.label, message, repair, backend)
 
 
 def _has_clones(storage: Storage, image: Image) -> bool:

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from moorage.core.listing import join_limited
 from moorage.openstack.audit.findings import Gap
 
+from . import findings
 from .capacity import capacity_of, has_unknown_reserve
 from .extra_specs import BACKEND_NAME_KEYS, matches, mismatch
 from .snapshot import Pool, Service, Snapshot, VolumeType
@@ -21,12 +22,12 @@ class Fit(StrEnum):
     EXTRA_SPEC = "extra-spec"
     ZONE = "zone"
     TOO_LARGE = "too-large"
-    OVERSUBSCRIBED = "pool-oversubscribed"
-    FULL = "pool-full"
-    UNREACHABLE = "storage-unreachable"
-    DISABLED = "service-disabled"
-    FROZEN = "service-frozen"
-    DOWN = "service-down"
+    OVERSUBSCRIBED = findings.POOL_OVERSUBSCRIBED.id
+    FULL = findings.POOL_FULL.id
+    UNREACHABLE = findings.STORAGE_UNREACHABLE.id
+    DISABLED = findings.SERVICE_DISABLED.id
+    FROZEN = findings.SERVICE_FROZEN.id
+    DOWN = findings.SERVICE_DOWN.id
     NO_BACKEND = "no-backend"
 
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from moorage.openstack.audit.findings import Gap, Result
+from moorage.openstack.audit.findings import Finding, Gap, Result
 from moorage.openstack.audit.report import Report
 
 from . import checks, image_checks
 from .collect import Collector
-from .findings import Finding
+from .findings import KINDS
 from .placement import unevaluated_filters
 from .storage import NOT_COMPARED, read_storage
 
@@ -60,7 +60,7 @@ def audit(collector: Collector, *, with_storage: bool = False) -> Report:
         reason = f"{len(recent)} are younger than --stuck-after, and the API does not show whether they still run"
         gaps.append(Gap("outside-api", "unfinished operations", reason))
 
-    return Report(collector.api.url, checks.by_severity(findings), gaps, collector.api.requests, results)
+    return Report(collector.api.url, KINDS.in_order(findings), gaps, collector.api.requests, results)
 
 
 def _result(findings: Sequence[Finding], gaps: Sequence[Gap], clean: str) -> tuple[Result, str]:

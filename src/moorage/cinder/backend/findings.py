@@ -7,11 +7,11 @@ from datetime import datetime
 from typing import Final
 
 from moorage.cinder.audit import checks
-from moorage.cinder.audit.findings import Finding
 from moorage.cinder.audit.snapshot import Pool, Snapshot
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.cinder.workload.findings import uses_filter
+from moorage.openstack.audit.findings import Finding
 
 from .render import running_options
 from .state import BackendState

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final, Literal, TypeAlias
 
-from moorage.cinder.audit.findings import Finding
 from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload.baseline import Baseline
@@ -17,6 +16,7 @@ from moorage.core.conditions import Condition
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.secret_data import secret_data
+from moorage.openstack.audit.findings import Finding
 from moorage.openstack.trial.run import Run
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Ensure, Project, Refusal, Remove

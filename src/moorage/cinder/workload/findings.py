@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import Final
 
-from moorage.cinder.audit.checks import by_severity
-from moorage.cinder.audit.findings import SEVERITY, Finding
+from moorage.cinder.audit.findings import KINDS
 from moorage.cinder.types.service import Cinder
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
+from moorage.openstack.audit.findings import Finding
 
 _MAX_LISTED: Final = 10
 _MAX_LENGTH: Final = 500
@@ -28,7 +28,7 @@ def summarize(findings: Sequence[Finding] | None) -> list[JsonObject] | None:
     if findings is None:
         return None
 
-    return [_entry(id, [*group]) for id, group in groupby(by_severity(findings), key=lambda finding: finding.id)]
+    return [_entry(id, [*group]) for id, group in groupby(KINDS.in_order(findings), key=lambda finding: finding.id)]
 
 
 def _describe(findings: Sequence[Finding]) -> str:
@@ -40,7 +40,7 @@ def _entry(id: str, findings: Sequence[Finding]) -> JsonObject:
     repairs = {str(finding.repair) for finding in findings}
     return {
         "id": id,
-        "severity": SEVERITY[id],
+        "severity": KINDS[id].severity,
         "count": len(findings),
         "message": _describe(findings),
         "fix": printable(repairs.pop()) if len(repairs) == 1 else _SEVERAL_REPAIRS,

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import json
-
 import click
 
 from moorage.cli.cinder.reading import compare_storage_option, open_collector, stuck_after_option
 from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
+from moorage.cli.output import print_report
 
 
 @click.command("audit", short_help="Find unusable types, pools and volumes in any Cinder.")
@@ -32,8 +31,7 @@ def command(
     with open_collector(os_cloud, stuck_after, quiet=quiet) as collector:
         report = audit(collector, with_storage=compare_storage)
 
-    # JSON is ASCII, so that a name from the cloud cannot control the terminal.
-    click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
+    print_report(report, output)
 
     if report.reaches(fail_on):
         raise click.exceptions.Exit(1)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import click
 
 from moorage.cli.cinder.reading import compare_storage_option, open_collector, stuck_after_option
 from moorage.cli.options import Output, os_cloud_option, output_option
+from moorage.cli.output import print_report
 from moorage.core.errors import InputError
 
 
@@ -61,7 +61,7 @@ def command(
         else:
             explanation = explain_request(collector, type_name, size or 1, availability_zone or "")
 
-    click.echo(json.dumps(explanation.to_wire(), indent=2) if output is Output.json else explanation.to_text())
+    print_report(explanation, output)
 
     if explanation.causes:
         raise click.exceptions.Exit(1)

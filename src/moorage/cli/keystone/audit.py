@@ -11,6 +11,7 @@ import click
 
 from moorage.cli import completers
 from moorage.cli.options import Output, fail_on_option, os_cloud_option, output_option
+from moorage.cli.output import print_report
 from moorage.core.errors import MoorageError
 from moorage.core.printable import printable
 
@@ -124,8 +125,7 @@ def command(
     snapshot.gaps += [Gap("not-checked", *note) for note in sorted(deployment.unread)]
     checks = {id: (verdict.result, verdict.reason) for id, verdict in find_verdicts(snapshot).items()}
     report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)
-    # JSON is ASCII, so that a name from the cloud cannot control the terminal.
-    click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
+    print_report(report, output)
     if out is not None:
         _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out), deployed_by)
     if failure:

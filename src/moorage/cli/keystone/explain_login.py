@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -13,6 +12,7 @@ from moorage.app.cluster import Target
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, read_manifests
 from moorage.cli.options import Output, context_option, kubeconfig_option, namespace_option, output_option
+from moorage.cli.output import print_json
 from moorage.cli.state import state_option
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
@@ -106,8 +106,10 @@ def command(
     else:
         result, text = _directory(source, found, user, project or "")
 
-    # JSON is ASCII, so that a value from the directory or provider cannot control the terminal.
-    click.echo(json.dumps(result, indent=2) if output is Output.json else text)
+    if output is Output.json:
+        print_json(result, ascii_only=True)
+    else:
+        click.echo(text)
     raise click.exceptions.Exit(_EXIT_CODES[result["status"]])
 
 

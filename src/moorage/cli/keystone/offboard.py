@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import json
-
 import click
 
 from moorage.cli.confirmation import confirm
 from moorage.cli.options import Output, os_cloud_option, output_option
-from moorage.cli.output import print_warning
+from moorage.cli.output import print_json, print_warning
 
 
 @click.command("offboard", short_help="List and revoke all access of one user of any Keystone.")
@@ -64,8 +62,8 @@ def command(
                 confirm("Revoke this access?")
             report = offboarding.apply(report)
 
-    if as_json:  # ASCII, so that a name from the cloud cannot control the terminal
-        click.echo(json.dumps(report.to_wire(), indent=2))
+    if as_json:
+        print_json(report.to_wire(), ascii_only=True)
     elif report.refusal:
         raise report.refusal
     elif not dry_run:

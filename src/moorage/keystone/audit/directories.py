@@ -16,6 +16,7 @@ from moorage.keystone.importing.ldap import LDAP_DRIVERS
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden, IdentityError, ServerFailed, Unreachable
 
+from . import findings
 from .api import Api
 from .checks.domains import check_config
 from .snapshot import Snapshot
@@ -32,11 +33,11 @@ _SLOW_FAILURE_SECONDS: Final = 5
 _CONCURRENT: Final = 16
 _FIX_FIRST: Final = frozenset(
     {
-        "domain-config-unreadable",
-        "ldap-password-in-value",
-        "ldap-reference-unresolved",
-        "ldap-tls-unusable",
-        "ldap-certificate-unverified",  # a lookup turns verification off for the whole worker
+        findings.DOMAIN_CONFIG_UNREADABLE,
+        findings.LDAP_PASSWORD_IN_VALUE,
+        findings.LDAP_REFERENCE_UNRESOLVED,
+        findings.LDAP_TLS_UNUSABLE,
+        findings.LDAP_CERTIFICATE_UNVERIFIED,  # a lookup turns verification off for the whole worker
     }
 )
 
@@ -119,7 +120,7 @@ def _reason_to_skip(snapshot: Snapshot, id: str, which: Directories) -> str:
         return "--directories is none"
     if snapshot.domains.items[id].get("enabled") is False:
         return "the domain is disabled"
-    faults = _FIX_FIRST.intersection(finding.id for finding in check_config("", snapshot.configs[id]))
+    faults = {finding.id for finding in check_config("", snapshot.configs[id]) if finding.kind in _FIX_FIRST}
     return f"fix {min(faults)} first" if faults else ""
 
 

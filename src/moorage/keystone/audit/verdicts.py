@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from moorage.openstack.audit.findings import Result
-
-from .findings import Finding
+from moorage.openstack.audit.findings import Finding, Result
 
 
 class Verdict(NamedTuple):

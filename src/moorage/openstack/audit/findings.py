@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
 
 SEVERITIES: Final = ("dangerous", "broken", "verify", "stale")
 """Most severe first. `verify` marks a danger that depends on something that the API does not show."""
-
-
-class Kind(NamedTuple):
-    severity: str
-    fix: str
 
 
 class Repair(NamedTuple):
@@ -56,25 +51,61 @@ class Repair(NamedTuple):
         return f"{self.advice}. Fill in {' and '.join(self.placeholders)}:" if self.placeholders else f"{self.advice}:"
 
 
-class AnyFinding(Protocol):
-    @property
-    def id(self) -> str: ...
+class Finding(NamedTuple):
+    kind: Kind
+    object: str
+    message: str
+    repair: Repair
+    backend: str = ""
+    """The Cinder backend that it concerns, if there is one."""
 
     @property
-    def severity(self) -> str: ...
+    def id(self) -> str:
+        return self.kind.id
 
     @property
-    def object(self) -> str: ...
+    def severity(self) -> str:
+        return self.kind.severity
 
-    @property
-    def message(self) -> str: ...
-
-    @property
-    def repair(self) -> Repair: ...
+    def reaches(self, severity: str) -> bool:
+        return SEVERITIES.index(self.severity) <= SEVERITIES.index(severity)
 
 
-def reaches(finding: AnyFinding, severity: str) -> bool:
-    return SEVERITIES.index(finding.severity) <= SEVERITIES.index(severity)
+class Kind(NamedTuple):
+    id: str
+    severity: str
+    meaning: str
+    """Markdown, for the table in docs/reference/audit.md."""
+    fix: str
+    """The advice for findings without a repair of their own."""
+
+    def found(self, object: str, message: str, repair: Repair | None = None, backend: str = "") -> Finding:
+        return Finding(self, object, message, repair or Repair(self.fix), backend)
+
+
+class Kinds(dict[str, Kind]):
+    """One audit's kinds of finding by ID, in the order of its report."""
+
+    def dangerous(self, id: str, meaning: str, fix: str = "") -> Kind:
+        return self._declare(Kind(id, "dangerous", meaning, fix))
+
+    def broken(self, id: str, meaning: str, fix: str = "") -> Kind:
+        return self._declare(Kind(id, "broken", meaning, fix))
+
+    def verify(self, id: str, meaning: str, fix: str = "") -> Kind:
+        return self._declare(Kind(id, "verify", meaning, fix))
+
+    def stale(self, id: str, meaning: str, fix: str = "") -> Kind:
+        return self._declare(Kind(id, "stale", meaning, fix))
+
+    def _declare(self, kind: Kind) -> Kind:
+        assert kind.id not in self, f"{kind.id} is declared twice"
+        self[kind.id] = kind
+        return kind
+
+    def in_order(self, findings: Iterable[Finding]) -> list[Finding]:
+        order = {id: position for position, id in enumerate(self)}
+        return sorted(findings, key=lambda finding: (order[finding.id], finding.object, finding.message))
 
 
 class Gap(NamedTuple):

@@ -11,7 +11,7 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 
-from .findings import SEVERITIES, AnyFinding, Gap, Result, reaches
+from .findings import SEVERITIES, Finding, Gap, Result
 
 _MAX_LINES: Final = 20
 """Per kind of finding or gap, in text."""
@@ -20,7 +20,7 @@ _MAX_LINES: Final = 20
 @dataclass(frozen=True, slots=True)
 class Report:
     url: str
-    findings: Sequence[AnyFinding]
+    findings: Sequence[Finding]
     gaps: Sequence[Gap]
     requests: int
     checks: Mapping[str, tuple[Result, str]]
@@ -28,7 +28,7 @@ class Report:
 
     def reaches(self, severity: str) -> bool:
         """Whether a finding is at least that severe. None reaches `never`."""
-        return severity != "never" and any(reaches(finding, severity) for finding in self.findings)
+        return severity != "never" and any(finding.reaches(severity) for finding in self.findings)
 
     @property
     def counts(self) -> dict[str, int]:
@@ -95,7 +95,7 @@ class Report:
         return [id for id, (result, _) in self.checks.items() if result is wanted]
 
 
-def _with_repairs(findings: Sequence[AnyFinding]) -> Iterator[str]:
+def _with_repairs(findings: Sequence[Finding]) -> Iterator[str]:
     """List the findings of one kind, and each repair after those that share it."""
     for repair, sharing in groupby(findings[:_MAX_LINES], lambda finding: finding.repair):
         yield from (f"  {finding.object}: {finding.message}" for finding in sharing)

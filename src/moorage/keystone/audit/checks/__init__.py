@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from moorage.keystone.audit.findings import KINDS, Finding
+from moorage.keystone.audit.findings import KINDS
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.audit.verdicts import Verdict
+from moorage.openstack.audit.findings import Finding
 
 from . import access, advisories, domains, federated_users, mappings, providers, security_guide
 
 
 def find_faults(snapshot: Snapshot) -> list[Finding]:
     """Return the findings, most severe first."""
-    order = {id: place for place, id in enumerate(KINDS)}
     areas = (mappings, providers, domains, access, federated_users)
     found = {finding for area in areas for finding in area.check(snapshot)}
     found |= {finding for verdict in find_verdicts(snapshot).values() for finding in verdict.findings}
-    return sorted(found, key=lambda finding: (order[finding.id], finding))
+    return KINDS.in_order(found)
 
 
 def find_verdicts(snapshot: Snapshot) -> dict[str, Verdict]:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Snapshot, is_admin_role
+from moorage.openstack.audit.findings import Finding
 
 
 def check(snapshot: Snapshot) -> Iterator[Finding]:
@@ -20,7 +21,7 @@ def _trusts(snapshot: Snapshot) -> Iterator[Finding]:
         if not trust.get("expires_at") and any(map(is_admin_role, trust.get("roles", ()))):
             trustor = snapshot.administrators[trust["trustor_user_id"]]
             why = f"user {trust['trustee_user_id']} holds the admin role of {trustor} for ever"
-            yield Finding("admin-trust-never-expires", f"trust {trust['id']}", why)
+            yield findings.ADMIN_TRUST_NEVER_EXPIRES.found(f"trust {trust['id']}", why)
 
 
 def _credentials(snapshot: Snapshot) -> Iterator[Finding]:
@@ -29,8 +30,8 @@ def _credentials(snapshot: Snapshot) -> Iterator[Finding]:
             if credential.get("unrestricted") and not credential.get("expires_at"):
                 owner = snapshot.administrators[user_id]
                 why = f"{credential['name']}, of the administrator {owner}, can create further credentials for ever"
-                yield Finding(
-                    "unrestricted-credential-never-expires", f"application credential {credential['id']}", why
+                yield findings.UNRESTRICTED_CREDENTIAL_NEVER_EXPIRES.found(
+                    f"application credential {credential['id']}", why
                 )
 
 
@@ -47,4 +48,4 @@ def _missing_actors(snapshot: Snapshot) -> Iterator[Finding]:
             f"it no longer exists but has {count} role assignment{'' if count == 1 else 's'},"
             " which a namesake may inherit"
         )
-        yield Finding("assignment-actor-missing", actor, why)
+        yield findings.ASSIGNMENT_ACTOR_MISSING.found(actor, why)

@@ -7,11 +7,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.rules import Rule
 from moorage.keystone.audit.snapshot import GroupRef, Snapshot
 from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.rules import PROJECTS_JSON
+from moorage.openstack.audit.findings import Finding
 
 _SAME_FOR_ALL: Final = re.compile(r"(?i).*[-_](iss|aud|azp|idp|identity[-_]provider|email[-_]verified)")
 """Claims that do not distinguish the users of a provider."""
@@ -22,11 +23,11 @@ _ARBITRARY_VALUES: Final = ("zq7xj", "k4@w.v")
 def check(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     is_for_everyone = not any(map(selects_users, rule.remote))
     for grant in fixed_grants(snapshot, rule) if is_for_everyone else ():
-        yield Finding("rule-grants-admin", rule.label, f"every user of the provider {grant}")
+        yield findings.RULE_GRANTS_ADMIN.found(rule.label, f"every user of the provider {grant}")
 
     for why, reaches_admin in _claimed_grants(snapshot, rule):
-        id = "rule-grants-admin" if reaches_admin and is_for_everyone else "rule-claim-unrestricted"
-        yield Finding(id, rule.label, why)
+        kind = findings.RULE_GRANTS_ADMIN if reaches_admin and is_for_everyone else findings.RULE_CLAIM_UNRESTRICTED
+        yield kind.found(rule.label, why)
 
 
 def fixed_grants(snapshot: Snapshot, rule: Rule) -> Iterator[str]:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from moorage.core.errors import InputError
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.audit.verdicts import Verdict, affected, cannot_tell, not_affected
 from moorage.keystone.backend.advisories import ADVISORIES, ENABLED_FLAG, Advisory, converts_enabled_flag, first_fixed
@@ -40,7 +40,7 @@ def _by_version(advisory: Advisory, version: str) -> Verdict:
         return cannot_tell(f"{version} is a build from Git; look for the fix in its commits ({advisory.title})")
     if fixed := first_fixed(release, advisory.fixes):
         return affected(
-            Finding("keystone-vulnerable", advisory.id, f"in {version}, {advisory.title}; fixed in {fixed}")
+            findings.KEYSTONE_VULNERABLE.found(advisory.id, f"in {version}, {advisory.title}; fixed in {fixed}")
         )
     return not_affected(f"{version} has the fix")
 
@@ -61,7 +61,7 @@ def _enabled_flag(snapshot: Snapshot, by_version: Verdict) -> Verdict:
     exposed = sorted(proven.union(directories))
 
     if proven or (exposed and by_version.result is Result.AFFECTED):
-        return affected(*(Finding("ldap-disabled-users-log-in", label, why) for label in exposed))
+        return affected(*(findings.LDAP_DISABLED_USERS_LOG_IN.found(label, why) for label in exposed))
     if by_version.result is Result.AFFECTED:
         return cannot_tell(f"{snapshot.version} has the fault, but no domain that was seen has the affected settings")
     if by_version.result is Result.NOT_AFFECTED:
@@ -69,7 +69,7 @@ def _enabled_flag(snapshot: Snapshot, by_version: Verdict) -> Verdict:
 
     # Settings that are wrong in every release have a finding of their own.
     valid = [label for label, ldap in directories.items() if not any(enabled_flag_warnings(ldap))]
-    doubts = (Finding("ldap-disabled-users-may-log-in", label, f"unless it is patched, {why}") for label in valid)
+    doubts = (findings.LDAP_DISABLED_USERS_MAY_LOG_IN.found(label, f"unless it is patched, {why}") for label in valid)
     return cannot_tell(by_version.reason, *doubts)
 
 

@@ -8,11 +8,12 @@ from typing import Final, NamedTuple
 
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.rules import rules_of_provider
 from moorage.keystone.audit.snapshot import Credential, Snapshot
 from moorage.keystone.mapping.direct_roles import DirectRole, possible_sources
 from moorage.keystone.mapping.rules import revokes_roles, with_project_domains
+from moorage.openstack.audit.findings import Finding
 
 _SHOWN: Final = 5
 
@@ -60,7 +61,7 @@ def _role(snapshot: Snapshot, held: DirectRole, *, has_rule: bool, revokes: bool
     is_revoked = revokes and held.scope == "project"
     if is_revoked and held.inherited:
         why = f"mapping schema 3.0 fails to remove the {held}: {held.removal}"
-        yield Finding("inherited-role-blocks-login", user, why)
+        yield findings.INHERITED_ROLE_BLOCKS_LOGIN.found(user, why)
 
     until = "a successful login does not grant it" if is_revoked and not held.inherited else "it is removed"
     why = f"{held} stays until {until}: {held.removal}"
@@ -68,16 +69,17 @@ def _role(snapshot: Snapshot, held: DirectRole, *, has_rule: bool, revokes: bool
     saw_enough = snapshot.has_all_routes and snapshot.mappings.is_complete and bool(held.target.name)
     lacks_rule = held.scope == "project" and saw_enough and not has_rule
     if held.role.id in snapshot.admin_roles:
-        yield Finding("federated-admin-without-rule" if lacks_rule else "federated-user-has-admin", user, why)
+        kind = findings.FEDERATED_ADMIN_WITHOUT_RULE if lacks_rule else findings.FEDERATED_USER_HAS_ADMIN
+        yield kind.found(user, why)
     elif lacks_rule:
-        yield Finding("federated-role-without-rule", user, why)
+        yield findings.FEDERATED_ROLE_WITHOUT_RULE.found(user, why)
 
 
 def _permanent(label: str, granted: Sequence[DirectRole]) -> Finding:
     why = "users keep the roles in its projects after they stop matching it"
     if granted:
         why += f"; it may have granted {join_limited(sorted(granted), _SHOWN)}"
-    return Finding("rule-roles-permanent", label, why)
+    return findings.RULE_ROLES_PERMANENT.found(label, why)
 
 
 def _credentials(roles: Sequence[DirectRole], credentials: Sequence[Credential]) -> Iterator[Finding]:
@@ -91,4 +93,4 @@ def _credentials(roles: Sequence[DirectRole], credentials: Sequence[Credential])
         user = roles[0].user
         counts = ", ".join(f"{count} {kind}{'' if count == 1 else 's'}" for kind, count in sorted(kinds.items()))
         why = f"{user} can use direct roles without logging in at the provider, through {counts}"
-        yield Finding("federated-credential-on-direct-role", f"user {user.id}", why)
+        yield findings.FEDERATED_CREDENTIAL_ON_DIRECT_ROLE.found(f"user {user.id}", why)

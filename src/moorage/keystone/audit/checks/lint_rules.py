@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.rules import Rule
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.federation.mapping_validation import anchoring_warning
@@ -16,6 +16,7 @@ from moorage.keystone.backend.sign_on.native_claims import ENTITY_ID, ISSUER
 from moorage.keystone.mapping.rules import LISTS
 from moorage.keystone.types.backend import Domain, KeystoneRef, Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule, Oidc, Saml
+from moorage.openstack.audit.findings import Finding
 
 from .admin_rules import fixed_grants, selects_users
 
@@ -26,7 +27,7 @@ def check(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     remote = tuple(MappingRemote.model_construct(**(entry | _lists(entry))) for entry in rule.remote)
     model = MappingRule.model_construct(remote=remote, local=tuple(map(local_model, rule.local)))
     for warning in rule_warnings("", _backend_of(snapshot, rule), model):
-        yield Finding("rule-suspect", rule.label, warning.removeprefix("."))
+        yield findings.RULE_SUSPECT.found(rule.label, warning.removeprefix("."))
 
 
 def local_model(local: JsonObject) -> MappingLocal:
@@ -51,9 +52,9 @@ def _anchors(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
         for name, values in _lists(entry).items() if entry.get("regex") else ():
             why = anchoring_warning(f"remote[{index}].{name}", values)
             if why and grant and entry in guards:
-                yield Finding("admin-rule-regex-unanchored", rule.label, f"{why}; a user who matches {grant}")
+                yield findings.ADMIN_RULE_REGEX_UNANCHORED.found(rule.label, f"{why}; a user who matches {grant}")
             elif why and values != (".*",):
-                yield Finding("rule-regex-unanchored", rule.label, why)
+                yield findings.RULE_REGEX_UNANCHORED.found(rule.label, why)
 
 
 def _admits_look_alikes(entry: JsonObject) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.rules import Rule, is_from_request, rules_of
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.federation import reusable_names
@@ -17,7 +17,7 @@ from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.references import Reference
 from moorage.keystone.mapping.regex_exponential import is_exponential
 from moorage.keystone.mapping.rules import LISTS
-from moorage.openstack.audit.findings import reaches
+from moorage.openstack.audit.findings import Finding
 
 from . import admin_rules, lint_rules
 
@@ -44,15 +44,15 @@ def _lowered_if_inactive(snapshot: Snapshot, rule: Rule, finding: Finding) -> Fi
     if not snapshot.has_all_routes or any(item.get("enabled") for item in snapshot.providers_of(rule.mapping)):
         return finding
     why = f"applies only if the mapping is used, which no enabled provider does: {finding.message}"
-    if reaches(finding, "broken"):
-        return Finding("unused-rule-faulty", rule.label, f"{finding.id} {why}")
+    if finding.reaches("broken"):
+        return findings.UNUSED_RULE_FAULTY.found(rule.label, f"{finding.id} {why}")
     return finding._replace(message=why)
 
 
 def _incomplete_entries(rule: Rule) -> Iterator[Finding]:
     for index, local in enumerate(rule.local):
         for error in check_local(f"local[{index}]", lint_rules.local_model(local)):
-            yield Finding("rule-incomplete", rule.label, f"{error.path}: {error.detail}")
+            yield findings.RULE_INCOMPLETE.found(rule.label, f"{error.path}: {error.detail}")
 
 
 def _headers(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
@@ -66,7 +66,7 @@ def _headers(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     ]
     if exposed and rule.headers and all(name in arrived for name in rule.headers):
         why = f"anyone can log in through {exposed[0]}: Keystone received the header {arrived[rule.headers[0]]}"
-        yield Finding("rule-accepts-forged-headers", rule.label, why)
+        yield findings.RULE_ACCEPTS_FORGED_HEADERS.found(rule.label, why)
         return
     if _is_behind_sidecar(snapshot, rule) and not any(name in arrived for name in rule.headers):
         return
@@ -75,7 +75,7 @@ def _headers(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     why = f"it tests only {names}, which a client can send without logging in"
     if blocked := [name for name in rule.headers if name in stripped]:
         why += f"; {', '.join(blocked)} did not reach a login at this address"
-    yield Finding("rule-trusts-headers", rule.label, why)
+    yield findings.RULE_TRUSTS_HEADERS.found(rule.label, why)
 
 
 def _is_behind_sidecar(snapshot: Snapshot, rule: Rule) -> bool:
@@ -105,17 +105,19 @@ def _any_user(rule: Rule) -> Iterator[Finding]:
     for user in (local["user"] for local in rule.local if local.get("user", {}).get("type") == "local"):
         domain = str(user.get("domain", {}).get("id") or user.get("domain", {}).get("name") or "")
         if _is_unrestricted(rule, user.get("id", "")):
-            yield Finding("rule-names-any-user", rule.label, "the provider can log in as any user whose ID it asserts")
+            yield findings.RULE_NAMES_ANY_USER.found(
+                rule.label, "the provider can log in as any user whose ID it asserts"
+            )
         elif _is_unrestricted(rule, user.get("name", "")) and (
             domain.lower() == "default" or _is_unrestricted(rule, domain)
         ):
             why = "the provider can log in as any user of the Default domain, including admin and the service users"
-            yield Finding("rule-names-any-user", rule.label, why)
+            yield findings.RULE_NAMES_ANY_USER.found(rule.label, why)
 
 
 def _reusable_name(rule: Rule) -> Iterator[Finding]:
     if why := reusable_names.risk(rule.to_wire()):
-        yield Finding("rule-identifies-by-name", rule.label, why)
+        yield findings.RULE_IDENTIFIES_BY_NAME.found(rule.label, why)
 
 
 def _is_unrestricted(rule: Rule, text: str) -> bool:
@@ -143,12 +145,16 @@ def _regexes(rule: Rule) -> Iterator[Finding]:
             try:
                 compiled(pattern)
             except NotAPattern as error:
-                yield Finding("rule-regex-invalid", rule.label, f"{where} does not compile ({error}), so logins fail")
+                yield findings.RULE_REGEX_INVALID.found(
+                    rule.label, f"{where} does not compile ({error}), so logins fail"
+                )
                 continue
             if is_exponential(pattern):
-                yield Finding("rule-regex-exponential", rule.label, f"{where} lets one claim block a Keystone worker")
+                yield findings.RULE_REGEX_EXPONENTIAL.found(
+                    rule.label, f"{where} lets one claim block a Keystone worker"
+                )
             elif why := slowness(pattern):
-                yield Finding("rule-suspect", rule.label, f"{where} {why}")
+                yield findings.RULE_SUSPECT.found(rule.label, f"{where} {why}")
 
 
 def _placeholders(rule: Rule) -> Iterator[Finding]:
@@ -159,15 +165,15 @@ def _placeholders(rule: Rule) -> Iterator[Finding]:
             why = (
                 f"{text} cannot be filled from {count} remote value{'' if count == 1 else 's'}, so matching logins fail"
             )
-            yield Finding("rule-placeholder-without-value", rule.label, why)
+            yield findings.RULE_PLACEHOLDER_WITHOUT_VALUE.found(rule.label, why)
 
 
 def _missing_objects(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
     for group in snapshot.missing_groups.intersection(rule.groups(snapshot)):
         home = None if group.id else Reference("domain", name=snapshot.domain_name(group.domain_id))
-        yield Finding("rule-group-missing", rule.label, Reference("group", group.id, group.name, home).absence)
+        yield findings.RULE_GROUP_MISSING.found(rule.label, Reference("group", group.id, group.name, home).absence)
     for name in rule.role_names() & snapshot.missing_roles:
-        yield Finding("rule-role-missing", rule.label, Reference("role", name=name).absence)
+        yield findings.RULE_ROLE_MISSING.found(rule.label, Reference("role", name=name).absence)
     for domain in rule.domains() if snapshot.domains.is_complete else ():
         if snapshot.domain_id(domain) is None:
-            yield Finding("rule-domain-missing", rule.label, Reference(**domain).absence)
+            yield findings.RULE_DOMAIN_MISSING.found(rule.label, Reference(**domain).absence)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.markers import describes_adoption
+from moorage.openstack.audit.findings import Finding
 
 
 def check(snapshot: Snapshot) -> Iterator[Finding]:
@@ -15,7 +16,9 @@ def check(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _missing_methods(snapshot)
     yield from _unused_mappings(snapshot)
     for path in snapshot.leftovers:
-        yield Finding("header-check-leftover", path, "a header check created it, and was killed or is still running")
+        yield findings.HEADER_CHECK_LEFTOVER.found(
+            path, "a header check created it, and was killed or is still running"
+        )
 
 
 def _enabled_providers(snapshot: Snapshot) -> Iterator[Finding]:
@@ -25,17 +28,19 @@ def _enabled_providers(snapshot: Snapshot) -> Iterator[Finding]:
         if not provider.get("enabled"):
             continue
         if protocols.is_complete and not protocols.items:
-            yield Finding("provider-without-protocol", label, "it is enabled, but nobody can log in without a protocol")
+            yield findings.PROVIDER_WITHOUT_PROTOCOL.found(
+                label, "it is enabled, but nobody can log in without a protocol"
+            )
         elif not provider.get("remote_ids"):
             why = "it has no remote ID, so users of any provider that the web server trusts can log in through it"
-            yield Finding("provider-accepts-any-issuer", label, why)
+            yield findings.PROVIDER_ACCEPTS_ANY_ISSUER.found(label, why)
 
 
 def _missing_mappings(snapshot: Snapshot) -> Iterator[Finding]:
     for provider, protocol in snapshot.routes():
         if snapshot.mappings.lacks(protocol["mapping_id"]):
             why = f"its mapping {protocol['mapping_id']} does not exist, so every login fails"
-            yield Finding("protocol-mapping-missing", f"protocol {provider['id']}/{protocol['id']}", why)
+            yield findings.PROTOCOL_MAPPING_MISSING.found(f"protocol {provider['id']}/{protocol['id']}", why)
 
 
 def _missing_methods(snapshot: Snapshot) -> Iterator[Finding]:
@@ -45,12 +50,12 @@ def _missing_methods(snapshot: Snapshot) -> Iterator[Finding]:
     for provider, protocol in snapshot.routes():
         if provider.get("enabled") and protocol["id"] not in (*snapshot.auth_methods, "x509"):
             why = f"[auth] methods lacks {protocol['id']}, so logins at the protocol's URLs fail"
-            yield Finding("protocol-method-missing", f"protocol {provider['id']}/{protocol['id']}", why)
+            yield findings.PROTOCOL_METHOD_MISSING.found(f"protocol {provider['id']}/{protocol['id']}", why)
 
 
 def _unused_mappings(snapshot: Snapshot) -> Iterator[Finding]:
     for id in _unused(snapshot) - restorable_mappings(snapshot):
-        yield Finding("mapping-unused", f"mapping {id}", "no protocol uses it")
+        yield findings.MAPPING_UNUSED.found(f"mapping {id}", "no protocol uses it")
 
 
 def restorable_mappings(snapshot: Snapshot) -> set[str]:

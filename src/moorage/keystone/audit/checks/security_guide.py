@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from moorage.core.urls import without_user
-from moorage.keystone.audit.findings import Finding
+from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Conf, Snapshot
 from moorage.keystone.audit.verdicts import Verdict, affected, cannot_tell, not_affected
 from moorage.keystone.backend.ldap.options import TRUE_WORDS
@@ -38,7 +38,7 @@ def _tls(snapshot: Snapshot) -> Verdict:
     plain = sorted(url for url in urls if url.lower().startswith("http://"))
     if exposed := [url for url in plain if not _LOOPBACK.fullmatch(url)]:
         why = "passwords and tokens travel to Keystone unencrypted"
-        return affected(*(Finding("endpoint-without-tls", f"endpoint {without_user(url)}", why) for url in exposed))
+        return affected(*(findings.ENDPOINT_WITHOUT_TLS.found(f"endpoint {without_user(url)}", why) for url in exposed))
 
     if plain:
         return cannot_tell("a loopback address has no TLS; check how other hosts reach Keystone")
@@ -57,7 +57,7 @@ def _body_size(conf: Conf) -> Verdict:
         return not_affected(f"{option} is {size}")
 
     why = f"{option} is not within the recommended {_DEFAULT_BODY_SIZE} bytes"
-    return cannot_tell(why, Finding("keystone-setting-suspect", _FILE, why))
+    return cannot_tell(why, findings.KEYSTONE_SETTING_SUSPECT.found(_FILE, why))
 
 
 def _admin_token(conf: Conf) -> Verdict:
@@ -65,14 +65,14 @@ def _admin_token(conf: Conf) -> Verdict:
     if token is None:
         return _unseen("admin_token")
     if token:
-        return affected(Finding("admin-token-enabled", _FILE, "anyone who knows admin_token is an administrator"))
+        return affected(findings.ADMIN_TOKEN_ENABLED.found(_FILE, "anyone who knows admin_token is an administrator"))
     return not_affected("admin_token is not set")
 
 
 def _insecure_debug(snapshot: Snapshot, conf: Conf) -> Verdict:
     value = conf.get("DEFAULT", "insecure_debug", "false")
     if snapshot.shows_debug_details or (value or "").lower() in TRUE_WORDS:
-        return affected(Finding("insecure-debug-enabled", _FILE, "responses show anyone why a login failed"))
+        return affected(findings.INSECURE_DEBUG_ENABLED.found(_FILE, "responses show anyone why a login failed"))
     if value is None and snapshot.shows_debug_details is None:
         return _unseen("insecure_debug")
     return not_affected("insecure_debug is off")
@@ -87,4 +87,4 @@ def _token_provider(conf: Conf) -> Verdict:
         return not_affected("[token] provider is fernet")
 
     why = "[token] provider is not fernet, which the guide recommends"
-    return cannot_tell(why, Finding("keystone-setting-suspect", _FILE, why))
+    return cannot_tell(why, findings.KEYSTONE_SETTING_SUSPECT.found(_FILE, why))
