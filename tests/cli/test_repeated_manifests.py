@@ -123,8 +123,10 @@ def test_later_path_overrides_with_a_warning_and_one_write(moorage, served, tmp_
     assert all(word in done.stderr for word in ("warning", "base.yaml", "site.yaml"))
     assert stored_role(served, Key("default", "layers")) == "reader"
 
-    [finding] = json.loads(moorage("lint", "base.yaml", "site.yaml", "-o", "json").stdout)["findings"]
-    assert (finding["severity"], finding["rule"], finding["path"]) == ("warning", "Overridden", "data.role")
+    linted = json.loads(moorage("lint", "--strict", "base.yaml", "site.yaml", "-o", "json").stdout)
+    [note] = linted["notes"]
+    assert linted["valid"]
+    assert all(word in note["message"] for word in ("base.yaml", "site.yaml", "data.role"))
     assert "base.yaml" in moorage("render", "base.yaml", "site.yaml", "--out", "out").stderr
 
 

@@ -27,10 +27,11 @@ _PLAIN_METADATA = frozenset({"name", "namespace"})
 def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False) -> LintResult:
     """`prune` declares that `paths` is complete, so that objects found only in `old` would be deleted."""
     given, notes, overrides = manifest_files.load(paths)
+    notes += map(_overridden, overrides)
     stored = _read_old(old, notes)
     result = lint_manifests(given, [item.object for item in stored])
 
-    findings = [*map(_overridden, overrides), *result.findings]
+    findings = list(result.findings)
     kept = {(item.kind, item.key) for item in given}
     for item in stored:
         if (item.kind, item.key) in kept:
@@ -46,12 +47,12 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
 def _read_old(paths: Sequence[str], notes: list[Note]) -> list[Manifest]:
     """A conflict among the old manifests must not fail the commit that resolves it."""
     stored, overrides = keep_last(item for path in paths for item in manifest_files.read_path(path, notes))
-    notes += [Note(override.later.file, f"{override.label}: {override}") for override in overrides]
+    notes += map(_overridden, overrides)
     return stored
 
 
-def _overridden(override: Override) -> Finding:
-    return _finding(override.later, "warning", override.field, "Overridden", str(override))
+def _overridden(override: Override) -> Note:
+    return Note(override.later.file, f"{override.label}: {override}")
 
 
 def _removal(item: Manifest) -> str:
@@ -72,7 +73,7 @@ def admit_files(paths: Sequence[str]) -> LintResult:
     """Like `lint_files`, without the warnings about the content of Secrets, which rendering finds itself."""
     given, notes, overrides = manifest_files.load(paths)
     result = _admit(given, ())
-    return result._replace(findings=(*map(_overridden, overrides), *result.findings), notes=tuple(notes))
+    return result._replace(notes=(*notes, *map(_overridden, overrides)))
 
 
 def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
