@@ -10,10 +10,12 @@ import yaml
 from prometheus_client import generate_latest
 
 from moorage.app.systems import CONTROLLERS  # noqa: F401  registers their metrics
+from moorage.cinder.audit import findings as cinder_findings
 from moorage.cli import build
 from moorage.delegation import metrics as delegation_metrics
 from moorage.delegation.api.routes import API, MONITORING
 from moorage.delegation.config import section_models
+from moorage.keystone.audit import findings as keystone_findings
 from moorage.runtime.metrics import Metrics
 
 RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd")
@@ -41,6 +43,12 @@ def _fields(schema, path):
     for key in ("items", "additionalProperties"):
         if isinstance(schema.get(key), dict):
             yield from _fields(schema[key], path)
+
+
+def audit_ids():
+    yield from (f"audit keystone {name}" for name in keystone_findings.KINDS)
+    yield from (f"audit cinder {name}" for name in cinder_findings.KINDS)
+    yield from (f"audit cinder-repair {action}" for action in cinder_findings.Action)
 
 
 def commands():
@@ -83,6 +91,7 @@ def python_names():
 
 
 CATEGORIES = {
+    "audit": audit_ids,
     "cli": commands,
     "crd": crd_fields,
     "entry": entry_points,
