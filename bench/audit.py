@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.keystone.audit.fake_keystone import rule, serving
+from tests.fakes.keystone.permissive import rule, serving
 
 from bench.plan import Plan
 from bench.startup import cached_environment

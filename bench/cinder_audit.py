@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.cinder.audit.fake_cinder import FakeCinder
-from tests.keystone.audit.fake_keystone import serving
+from tests.fakes.keystone.permissive import serving
 
 from bench.audit import run_audit, scaling_rows
 from bench.plan import Plan

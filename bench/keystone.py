@@ -15,7 +15,7 @@ from typing import Any
 
 import uvloop
 from aiohttp import web
-from tests.keystone.stub_keystone import StubKeystone
+from tests.fakes.keystone.strict import StubKeystone
 
 from bench.subprocesses import write_json
 

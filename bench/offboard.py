@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.keystone.audit.fake_keystone import serving
+from tests.fakes.keystone.permissive import serving
 from tests.keystone.audit.running import environment
 from tests.keystone.offboarding.fake_cloud import FakeCloud
 

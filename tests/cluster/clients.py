@@ -5,6 +5,7 @@ import threading
 from dataclasses import dataclass, field
 
 import requests
+from tests.real.login import login_body
 
 ADMIN_PASSWORD = "change-me-please"
 ADMIN_PROJECT = {"project": {"name": "admin", "domain": {"id": "default"}}}
@@ -28,9 +29,7 @@ class Keystone:
 
     def login(self, name="admin", password=ADMIN_PASSWORD, domain="Default", scope=None):
         """Return the token and its body."""
-        user = {"name": name, "domain": {"name": domain}, "password": password}
-        auth = {"identity": {"methods": ["password"], "password": {"user": user}}} | ({"scope": scope} if scope else {})
-        response = call("POST", f"{self.url}/v3/auth/tokens", json={"auth": auth})
+        response = call("POST", f"{self.url}/v3/auth/tokens", json=login_body(name, password, domain, scope or None))
         return response.headers["X-Subject-Token"], response.json()["token"]
 
     def validate(self, token):

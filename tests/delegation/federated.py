@@ -7,6 +7,7 @@ from contextlib import closing
 import requests
 from tests.real.delegation.cloud import User
 from tests.real.keystone import PASSWORD
+from tests.real.login import login_body
 
 TTL_MINUTES = 720
 RULE = {
@@ -69,6 +70,5 @@ class FederatedUser(User):
 
 
 def trust_works(trustee, trust_id):
-    identity = {"methods": ["password"], "password": {"user": {"id": trustee.id, "password": PASSWORD}}}
-    auth = {"identity": identity, "scope": {"OS-TRUST:trust": {"id": trust_id}}}
-    return requests.post(f"{trustee.cloud.url}/auth/tokens?nocatalog", json={"auth": auth}).ok
+    body = login_body(trustee.id, PASSWORD, domain=None, scope={"OS-TRUST:trust": {"id": trust_id}})
+    return requests.post(f"{trustee.cloud.url}/auth/tokens?nocatalog", json=body).ok

@@ -16,6 +16,7 @@ from typing import Any
 
 import aiohttp
 from tests.e2e.example import ADMIN_PASSWORD
+from tests.real.login import login_body
 from tests.real.process import TICK
 
 from moorage.app.waiting import until
@@ -159,14 +160,11 @@ class Cloud:
 
     async def login(self, user: str, password: str, *, domain: str = "planetexpress", scope: Any = None) -> Login:
         """Log in with a password on a new connection. The status is 0 if the connection fails."""
-        who = {"name": user, "domain": {"name": domain}, "password": password}
-        auth: JsonObject = {"identity": {"methods": ["password"], "password": {"user": who}}}
-        if scope is not None:
-            auth["scope"] = scope
+        request = login_body(user, password, domain, scope)
         try:
             async with (
                 aiohttp.ClientSession() as session,
-                session.post(f"{await self.url()}/auth/tokens", json={"auth": auth}) as response,
+                session.post(f"{await self.url()}/auth/tokens", json=request) as response,
             ):
                 body = await response.json()
                 return Login(response.status, body.get("token", {}), response.headers.get("X-Subject-Token", ""))

@@ -7,6 +7,7 @@ import pytest
 from tests.e2e.federation import sidecar
 from tests.keystone.service import given
 from tests.real import keystone as real
+from tests.real.login import DEFAULT_DOMAIN, login_body
 
 from moorage.keystone.service.conf import ConfigInputs, sections
 from moorage.keystone.service.federation.httpd import httpd_conf
@@ -17,8 +18,7 @@ from moorage.openstack.listening import listening
 from moorage.openstack.types import Deployment, Uwsgi
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(180)]
-USER = {"name": "admin", "domain": {"id": "default"}, "password": real.PASSWORD}
-LOGIN = {"auth": {"identity": {"methods": ["password"], "password": {"user": USER}}}}
+LOGIN = login_body("admin", real.PASSWORD, DEFAULT_DOMAIN)
 CLIENT = """\
 import subprocess, sys, time, urllib.request
 hosts, body, *command = sys.argv[1:]

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from tests.crashpoints import cached_context, reconcile_until_stable
 from tests.delegation.harness import running_service, spiffe_id
 from tests.delegation.static_keystone import ROLES, STATIC_CLOUD, StaticKeystone
-from tests.keystone.stub_keystone import StubKeystone
+from tests.fakes.keystone.strict import StubKeystone
 from tests.pocketid.base_harness import install_crds
 from tests.real.prepared_apiserver import prepared_apiserver
 

@@ -5,6 +5,7 @@ import json
 import pytest
 import yaml
 from tests.docs.commands import blocks
+from tests.real.login import DEFAULT_DOMAIN, login_body
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
@@ -33,8 +34,7 @@ def post(shell, path, body):
 
 
 def admin_login(shell, password):
-    user = {"name": "admin", "password": password, "domain": {"id": "default"}}
-    body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
+    body = login_body("admin", password, DEFAULT_DOMAIN)
     return json.loads(post(shell, "auth/tokens", body).splitlines()[-1])
 
 

@@ -3,9 +3,9 @@
 from unittest.mock import AsyncMock
 
 import pytest
+from tests.fakes.keystone.strict import ADMIN_PROJECT
 from tests.keystone.external.harness import BACKENDS
 from tests.keystone.roles import STAFF, declare, granted, group, opened, warnings
-from tests.keystone.stub_keystone import ADMIN_PROJECT
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of

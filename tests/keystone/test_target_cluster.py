@@ -11,10 +11,10 @@ from unittest.mock import AsyncMock
 
 import pytest
 from tests.e2e.example import NO_SCHEDULED_WORK
+from tests.fakes.keystone.strict import StubKeystone
 from tests.keystone.backend.harness import backend, conditions
 from tests.keystone.service import given
 from tests.keystone.service.harness import api_server
-from tests.keystone.stub_keystone import StubKeystone
 from tests.real.kubernetes import kubernetes, write_kubeconfig
 from tests.real.target import (
     NAMESPACE,

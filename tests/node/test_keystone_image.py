@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from tests.node.support import has_condition, rolled_out
+from tests.real.login import DEFAULT_DOMAIN, login_body
 
 import moorage
 from moorage.core.meta import JsonObject
@@ -111,8 +112,7 @@ async def test_keystone_migrates_bootstraps_and_issues_a_token(keystone: Machine
     ports = {"selector": {"app": "keystone"}, "ports": [{"port": 5000}]}
     address = (await client.create(SERVICES, meta("Service", "keystone", spec=ports)))["spec"]["clusterIP"]
     await keystone.until(DEPLOYMENTS, "keystone", rolled_out)
-    user = {"name": "admin", "domain": {"id": "default"}, "password": "-secret-"}
-    login = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
+    login = login_body("admin", "-secret-", DEFAULT_DOMAIN)
     status, body = await request(address, "POST", "/v3/auth/tokens", login)
     assert (status, body["token"]["user"]["name"]) == (201, "admin")
     assert (await request(address, "POST", "/v3/auth/tokens", {"auth": {**login["auth"], "scope": "x"}}))[0] >= 400

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 from tests.cli.runner import run_moorage
+from tests.fakes.keystone.permissive import PASSWORD, serving
 from tests.keystone.audit import running
-from tests.keystone.audit.fake_keystone import PASSWORD, serving
 from tests.real.glance import OpenStackClient
 
 from moorage.core.errors import InputError

@@ -38,6 +38,7 @@ from tests.real.apache import HTTPD
 from tests.real.certificates import Authority
 from tests.real.database import NAME, USER
 from tests.real.keystone import PASSWORD
+from tests.real.login import login_body
 from tests.real.mariadb import MariaDb
 from tests.real.ports import free_port
 from tests.real.process import Command, running
@@ -184,9 +185,7 @@ class ExistingCloud:
         return Response(response.status, json.loads(text) if is_json else text, response.headers)
 
     def login(self, user: str, password: str, domain: str = "Default", scope: Any = None) -> Response:
-        credentials = {"user": {"name": user, "domain": {"name": domain}, "password": password}}
-        auth = {"identity": {"methods": ["password"], "password": credentials}} | ({"scope": scope} if scope else {})
-        return self.request("POST", "/auth/tokens", {"auth": auth})
+        return self.request("POST", "/auth/tokens", login_body(user, password, domain, scope or None))
 
     def roles_in(self, scope: Any, login: Response) -> set[str]:
         """Return the roles that an unscoped login gets in a scope, or none if Keystone refuses that scope."""

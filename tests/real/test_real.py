@@ -22,6 +22,7 @@ from tests.real.etcd import Etcd
 from tests.real.keystone import PASSWORD, Keystone
 from tests.real.kubectl import Kubectl, programs
 from tests.real.kubernetes import Kubernetes
+from tests.real.login import DEFAULT_DOMAIN, password_login
 from tests.real.mariadb import mariadb
 from tests.real.ports import free_port, holds
 from tests.real.postgres import postgres
@@ -90,14 +91,15 @@ def test_directory_certificate_needs_its_private_ca(directory: Directory) -> Non
 
 @pytest.mark.e2e
 def test_keystone_issues_an_admin_token(real_keystone: Keystone) -> None:
-    user = {"name": "admin", "domain": {"name": "Default"}, "password": PASSWORD}
     scope = {"project": {"name": "admin", "domain": {"name": "Default"}}}
-    body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}, "scope": scope}}
-    request = urllib.request.Request(f"{real_keystone.url}/auth/tokens", json.dumps(body).encode())
-    request.add_header("Content-Type", "application/json")
-    with urllib.request.urlopen(request, timeout=60) as response:
-        assert response.status == 201
-        assert response.headers["X-Subject-Token"]
+    response = password_login(real_keystone.url, "admin", PASSWORD, "Default", scope)
+
+    assert response.status_code == 201
+    assert response.headers["X-Subject-Token"]
+
+    user_id = response.json()["token"]["user"]["id"]
+    assert password_login(real_keystone.url, user_id, PASSWORD, domain=None).ok
+    assert password_login(real_keystone.url, "admin", PASSWORD, DEFAULT_DOMAIN).ok
 
 
 @pytest.mark.conformance

@@ -4,7 +4,7 @@ import json
 import uuid
 from datetime import UTC, datetime, timedelta
 
-from tests.keystone.audit.fake_keystone import FakeKeystone
+from tests.fakes.keystone.permissive import FakeKeystone
 
 PREFIX = "/volume"
 POOL = "cinder@a#a"

@@ -3,7 +3,7 @@
 import pytest
 from tests.cinder.audit.fake_cinder import FakeCinder, volume_id
 from tests.cinder.audit.running import json_result, run
-from tests.keystone.audit.fake_keystone import PASSWORD, serving
+from tests.fakes.keystone.permissive import PASSWORD, serving
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 from tests.cinder.audit.fake_cinder import TYPE, FakeCinder, volume_id
 from tests.cinder.audit.running import json_result, run
-from tests.keystone.audit.fake_keystone import serving
+from tests.fakes.keystone.permissive import serving
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 GIB = 2**30

@@ -13,6 +13,7 @@ import requests
 from tests.delegation.harness import HEAT, configure, running_service
 from tests.real.etcd_cluster import etcd_cluster
 from tests.real.keystone import PASSWORD
+from tests.real.login import password_login
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
 
@@ -73,9 +74,7 @@ class Pool:
         return False
 
     def assert_keystone_passes(self):
-        user = {"id": self.cloud.alice.id, "password": PASSWORD}
-        body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
-        login = requests.post(f"{self.url}/v3/auth/tokens", json=body)
+        login = password_login(f"{self.url}/v3", self.cloud.alice.id, PASSWORD, domain=None)
         assert login.status_code == 201
 
         headers = {"X-Auth-Token": self.cloud.account.token, "X-Subject-Token": login.headers["X-Subject-Token"]}

@@ -15,6 +15,7 @@ from tests.delegation.whole_cloud.deployment import WholeCloud, reconfigured
 from tests.delegation.whole_cloud.stacks import Stack
 from tests.real.cloud.services import merge
 from tests.real.delegation.cloud import running_cloud
+from tests.real.login import password_login
 from tests.real.ports import children
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]
@@ -139,9 +140,7 @@ def test_guests_log_in_at_keystone_and_are_not_replaced(whole):
     logins = list(guest_logins(stack))
     assert [login["auth_url"] for login in logins] == [f"{whole.public_keystone}/v3"] * 2
     for login in logins:
-        user = {"id": login["user_id"], "password": login["password"]}
-        auth = {"identity": {"methods": ["password"], "password": {"user": user}}}
-        assert requests.post(f"{login['auth_url']}/auth/tokens", json={"auth": auth}).ok
+        assert password_login(login["auth_url"], login["user_id"], login["password"], domain=None).ok
 
 
 def test_a_federated_owners_stack_scales_again_after_a_login(whole):

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import aiohttp
+from tests.real.login import login_body
 
 from moorage.core.meta import JsonObject
 
@@ -87,11 +88,7 @@ async def password_login(
     domain: str = "Default",
 ) -> tuple[int, str]:
     """Status and token of a password login."""
-    who = {"name": user, "domain": {"name": domain}, "password": password}
-    auth: JsonObject = {"identity": {"methods": ["password"], "password": {"user": who}}}
-    if scope is not None:
-        auth["scope"] = scope
-    async with session.post(f"{url}/auth/tokens", json={"auth": auth}) as response:
+    async with session.post(f"{url}/auth/tokens", json=login_body(user, password, domain, scope)) as response:
         return response.status, response.headers.get("X-Subject-Token", "")
 
 

@@ -18,6 +18,7 @@ from tests.e2e.federation.admin import Admin, administrator
 from tests.e2e.federation.browser import Browser, Page
 from tests.e2e.federation.raw_http import exchange
 from tests.fakes.idp import Client, FakeIdp, Realm, User
+from tests.real.login import login_body
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.sign_on.sidecar import base_of
@@ -163,8 +164,7 @@ class FederatedKeystone:
 
     async def admin_login(self) -> AuthResponse:
         """The administrator's password login through the public address."""
-        user = {"name": "admin", "domain": {"name": "Default"}, "password": self.admin_password}
-        return await self.authenticated({"methods": ["password"], "password": {"user": user}})
+        return await self.authenticated(login_body("admin", self.admin_password, "Default")["auth"]["identity"])
 
     async def token_details(self, token: str) -> JsonObject:
         """Validate a token and return its body."""

@@ -11,6 +11,7 @@ from tests.e2e import example
 from tests.e2e.cloud import KEYSTONE, cloud, holds
 from tests.e2e.databases.support import on_server
 from tests.e2e.one_machine.machine import machine
+from tests.real.login import DEFAULT_DOMAIN, password_login
 from tests.real.mariadb import mariadb
 from tests.real.ports import free_port
 from tests.real.process import Command, running
@@ -55,10 +56,8 @@ class Pod:
         self.admin = self.login("admin").headers["X-Subject-Token"]
 
     def login(self, project):
-        user = {"name": "admin", "domain": {"id": "default"}, "password": example.ADMIN_PASSWORD}
-        scope = {"project": {"name": project, "domain": {"id": "default"}}}
-        auth = {"identity": {"methods": ["password"], "password": {"user": user}}, "scope": scope}
-        return requests.post(f"{self.url}/auth/tokens", json={"auth": auth}, timeout=30)
+        scope = {"project": {"name": project, "domain": DEFAULT_DOMAIN}}
+        return password_login(self.url, "admin", example.ADMIN_PASSWORD, DEFAULT_DOMAIN, scope, timeout=30)
 
     def call(self, method, path, token=None, **body):
         headers = {"X-Auth-Token": self.admin, "X-Subject-Token": token}

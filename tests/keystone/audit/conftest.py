@@ -3,8 +3,8 @@
 from functools import partial
 
 import pytest
+from tests.fakes.keystone.permissive import serving
 from tests.keystone.audit import running
-from tests.keystone.audit.fake_keystone import serving
 
 
 @pytest.fixture

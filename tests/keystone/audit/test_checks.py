@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from tests.keystone.audit.fake_keystone import DEFAULT, rule
+from tests.fakes.keystone.permissive import DEFAULT, rule
 
 from moorage.cli.keystone.audit import command
 from moorage.keystone.audit.checks import find_faults

@@ -4,8 +4,8 @@ import json
 
 import pytest
 import yaml
+from tests.fakes.keystone.permissive import MAPPINGS, PASSWORD, PROVIDERS, ROLES, error, rule, serving
 from tests.keystone.audit import running
-from tests.keystone.audit.fake_keystone import MAPPINGS, PASSWORD, PROVIDERS, ROLES, error, rule, serving
 from tests.keystone.audit.running import findings, gaps
 from tests.real.certificates import Authority
 

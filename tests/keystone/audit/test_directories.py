@@ -3,7 +3,7 @@
 import threading
 
 import pytest
-from tests.keystone.audit.fake_keystone import error, rule
+from tests.fakes.keystone.permissive import error, rule
 from tests.keystone.audit.running import findings, report
 from tests.keystone.backend.probe_targets import server_replying, silent_server
 

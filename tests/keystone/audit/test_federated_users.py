@@ -1,7 +1,7 @@
 """The audit of federated users' direct roles, and of the credentials that rest on them."""
 
 import pytest
-from tests.keystone.audit.fake_keystone import MAPPINGS, ROLES, error, rule
+from tests.fakes.keystone.permissive import MAPPINGS, ROLES, error, rule
 from tests.keystone.audit.running import findings, gaps
 
 from moorage.keystone.audit.collect import MAX_FEDERATED_USERS

@@ -1,7 +1,7 @@
 """The roles that `--out` imports."""
 
 import pytest
-from tests.keystone.audit.fake_keystone import DEFAULT, ROLES, error, rule
+from tests.fakes.keystone.permissive import DEFAULT, ROLES, error, rule
 from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
 

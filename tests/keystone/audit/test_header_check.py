@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from tests.keystone.audit.fake_keystone import error, rule
+from tests.fakes.keystone.permissive import error, rule
 from tests.keystone.audit.running import environment, findings, gaps
 
 pytestmark = pytest.mark.integration

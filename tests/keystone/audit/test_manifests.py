@@ -4,7 +4,7 @@ import json
 
 import pytest
 from tests.export.kolla_folder import DOCUMENT, DOMAIN, DOMAIN_FILE, GLOBALS, ISSUER, VAULT, kolla_folder
-from tests.keystone.audit.fake_keystone import PASSWORD, rule
+from tests.fakes.keystone.permissive import PASSWORD, rule
 from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
 from tests.real.certificates import Authority

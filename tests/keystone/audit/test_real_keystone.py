@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 import requests
 from tests.delegation.releases.hosts import RELEASES
-from tests.keystone.audit.fake_keystone import MAPPINGS, PROVIDERS, rule
+from tests.fakes.keystone.permissive import MAPPINGS, PROVIDERS, rule
 from tests.keystone.audit.running import PROJECT, SYSTEM, fill_in_and_lint, findings, gaps, login, report, run
 from tests.real.certificates import Authority
 from tests.real.delegation.cloud import Cloud

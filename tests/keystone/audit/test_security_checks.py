@@ -1,7 +1,7 @@
 """Advisories, the Security Guide's checklist, and the warnings of lint."""
 
 import pytest
-from tests.keystone.audit.fake_keystone import MAPPINGS, rule
+from tests.fakes.keystone.permissive import MAPPINGS, rule
 
 from moorage.core.errors import InputError
 from moorage.keystone.audit.checks import find_faults, find_verdicts

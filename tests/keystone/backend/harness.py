@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.crashpoints import Fence, cached_context
-from tests.keystone.stub_keystone import StubKeystone, StubResolver
+from tests.fakes.keystone.strict import StubKeystone, StubResolver
 from tests.real.prepared_apiserver import prepared_apiserver
 from tests.waiting import until
 

@@ -18,6 +18,7 @@ import pytest
 from tests.e2e.federation.admin import Admin, administrator
 from tests.real.directory import Directory, slapd
 from tests.real.keystone import PASSWORD, Keystone, keystone, manage
+from tests.real.login import login_body
 
 ROOT = Path(__file__).parents[3]
 pytestmark = [pytest.mark.acceptance, pytest.mark.e2e, pytest.mark.case("C20")]
@@ -75,11 +76,10 @@ class Harness:
         await self.admin.call("PUT", f"/projects/{project}/users/{user}/roles/{role}")
 
     async def log_in(self, name: str) -> int:
-        user = {"name": name, "domain": {"name": "planetexpress"}, "password": name}
-        auth = {"identity": {"methods": ["password"], "password": {"user": user}}}
+        request = login_body(name, name, "planetexpress")
         async with (
             aiohttp.ClientSession() as session,
-            session.post(f"{self.admin.url}/auth/tokens", json={"auth": auth}) as answer,
+            session.post(f"{self.admin.url}/auth/tokens", json=request) as answer,
         ):
             return answer.status
 

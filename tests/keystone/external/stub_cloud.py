@@ -10,8 +10,8 @@ import uuid
 from dataclasses import dataclass, field
 
 from aiohttp import web
-from tests.keystone.stub_federation import absent, error
-from tests.keystone.stub_keystone import StubKeystone
+from tests.fakes.keystone.federation import absent, error
+from tests.fakes.keystone.strict import StubKeystone
 
 from moorage.openstack.identity.directory import Directory
 

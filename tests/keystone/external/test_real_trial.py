@@ -5,13 +5,13 @@ from contextlib import asynccontextmanager
 from types import SimpleNamespace
 
 import pytest
-import requests
 from tests.delegation.releases.hosts import RELEASES
 from tests.keystone.backend.probe_targets import silent_server
 from tests.keystone.external.harness import harness
 from tests.real.delegation.cloud import Cloud
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 from tests.real.keystone import PASSWORD, keystone
+from tests.real.login import password_login
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.health import health_of
@@ -77,9 +77,7 @@ async def relay(directory):
 
 
 def log_in(site, domain, name="u0"):
-    user = {"name": name, "password": f"{name}-password", "domain": {"name": domain}}
-    body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
-    return requests.post(f"{site.url}/auth/tokens", json=body, timeout=20).status_code
+    return password_login(site.url, name, f"{name}-password", domain, timeout=20).status_code
 
 
 async def logins_while_converging(env, site, *domains):

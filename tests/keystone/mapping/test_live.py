@@ -10,6 +10,7 @@ from urllib.error import HTTPError
 
 import pytest
 from tests.real.keystone import PASSWORD, Keystone
+from tests.real.login import DEFAULT_DOMAIN, login_body
 
 from moorage.keystone.mapping.engine import BAD_GATEWAY, login
 
@@ -36,10 +37,8 @@ class Api:
 
     def __init__(self, url: str) -> None:
         self.url, self.token = url, ""
-        user = {"name": "admin", "domain": {"id": "default"}, "password": PASSWORD}
-        scope = {"project": {"name": "admin", "domain": {"id": "default"}}}
-        identity = {"methods": ["password"], "password": {"user": user}}
-        _, headers, _ = self.request("POST", "/auth/tokens", {"auth": {"identity": identity, "scope": scope}})
+        scope = {"project": {"name": "admin", "domain": DEFAULT_DOMAIN}}
+        _, headers, _ = self.request("POST", "/auth/tokens", login_body("admin", PASSWORD, DEFAULT_DOMAIN, scope))
         self.token = headers["X-Subject-Token"]
 
     def request(self, method: str, path: str, body: Any = None, **headers: str) -> tuple[int, Any, Any]:

@@ -2,7 +2,7 @@
 
 import hashlib
 
-from tests.keystone.audit.fake_keystone import DEFAULT, FakeKeystone, error
+from tests.fakes.keystone.permissive import DEFAULT, FakeKeystone, error
 
 EC2_SECRET = "ec2-xyzzy"
 

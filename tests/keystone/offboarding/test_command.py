@@ -9,7 +9,7 @@ import sys
 from functools import partial
 
 import pytest
-from tests.keystone.audit.fake_keystone import error, serving
+from tests.fakes.keystone.permissive import error, serving
 from tests.keystone.audit.running import environment
 from tests.keystone.offboarding import running
 from tests.keystone.offboarding.fake_cloud import EC2_SECRET, FakeCloud

@@ -12,6 +12,7 @@ import pytest
 from tests.e2e.federation.admin import administrator
 from tests.keystone.service.given import keystone as declared
 from tests.real.keystone import PASSWORD, keystone
+from tests.real.login import login_body
 
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack import uwsgi
@@ -50,12 +51,11 @@ async def test_request_timeout_frees_a_worker_from_a_hanging_directory(tmp_path:
                 await admin.domain("hang")
             (real.domains / "keystone.hang.conf").write_text(DOMAIN_FILE.format(port=port))
             real.reload()
-            user = {"name": "anybody", "domain": {"name": "hang"}, "password": "x"}
-            auth = {"identity": {"methods": ["password"], "password": {"user": user}}}
+            request = login_body("anybody", "x", "hang")
             async with aiohttp.ClientSession() as session:
                 while not came.is_set():  # a worker that is busy with its own start may end before it gets there
                     with pytest.raises(aiohttp.ClientError):
-                        await session.post(f"{real.url}/auth/tokens", json={"auth": auth})
+                        await session.post(f"{real.url}/auth/tokens", json=request)
             async with administrator(real.url, PASSWORD) as admin:
                 assert (await admin.request("GET", "/auth/domains"))[0] == 200
 

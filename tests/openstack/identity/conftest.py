@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Iterator
 from datetime import UTC, datetime
 
 import pytest
-from tests.keystone.stub_keystone import StubKeystone
+from tests.fakes.keystone.strict import StubKeystone
 from tests.real.keystone import PASSWORD, Keystone, keystone
 
 from moorage.core.secret import SecretText

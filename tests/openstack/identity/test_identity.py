@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.keystone.stub_keystone import ADMIN_PROJECT, StubKeystone
+from tests.fakes.keystone.strict import ADMIN_PROJECT, StubKeystone
 
 from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 from tests.real.keystone import Keystone
+from tests.real.login import login_body
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Call, Calls, Server
@@ -144,6 +145,5 @@ async def test_directory_user_logs_in_with_the_rendered_file(tmp_path: Path, ser
 
 async def login(server: Server, user: str, password: str) -> int:
     """Status of a password login in domain corp."""
-    who = {"name": user, "domain": {"name": "corp"}, "password": password}
-    body = {"auth": {"identity": {"methods": ["password"], "password": {"user": who}}}}
+    body = login_body(user, password, "corp")
     return (await server.send(Call("POST", "/auth/tokens", body=json.dumps(body).encode()), 30)).status

@@ -1,6 +1,6 @@
 """An in-memory stub of Keystone's Identity API v3 that records its requests.
 
-It serves password logins, domains and the routes of `stub_federation.py`, and reproduces only documented behaviour.
+It serves password logins, domains and the routes of `federation.py`, and reproduces only documented behaviour.
 tests/real runs the real Keystone.
 """
 
@@ -18,7 +18,7 @@ from typing import Any, Self
 
 from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
-from tests.keystone.stub_federation import Federated
+from tests.fakes.keystone.federation import Federated, error
 
 ADMIN_PROJECT = "b8fbe4a71562406ab597d00d3dab5d97"
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
@@ -129,7 +129,7 @@ class StubKeystone:
                 return web.Response(status=failure.status, text=echo, content_type="application/json")
         public = request.path in ("/v3", "/redirect_uri") or request.path.startswith("/v3/auth/")
         if not public and request.headers.get("X-Auth-Token") not in self.tokens:
-            return _error(401, "The request you have made requires authentication.")
+            return error(401, "The request you have made requires authentication.")
         response = await handler(request)
         if response.status != 409:
             self.accepted.append((request.method, request.path_qs, body))
@@ -140,7 +140,7 @@ class StubKeystone:
         user = (await request.json())["auth"]["identity"]["password"]["user"]
         if user["password"] != self.password:
             self.refused_logins += 1
-            return _error(401, "The request you have made requires authentication.")
+            return error(401, "The request you have made requires authentication.")
         token = uuid.uuid4().hex
         self.tokens.add(token)
         end = (datetime.now(UTC) + self.lifetime).strftime("%Y-%m-%dT%H:%M:%S.000000Z")
@@ -171,9 +171,9 @@ class StubKeystone:
         desired = (await request.json())["domain"]
         id = desired.pop("explicit_domain_id", "") or uuid.uuid4().hex
         if not re.fullmatch(r"[0-9a-f]{32}", id):
-            return _error(400, f"Invalid domain id {id}")
+            return error(400, f"Invalid domain id {id}")
         if id in self.domains or self._named(desired["name"]):
-            return _error(409, f"Conflict occurred attempting to store domain - Duplicate entry: {desired['name']}.")
+            return error(409, f"Conflict occurred attempting to store domain - Duplicate entry: {desired['name']}.")
         return web.json_response({"domain": self.add(id=id, **desired)}, status=201)
 
     def _named(self, name: str) -> bool:
@@ -189,7 +189,7 @@ class StubKeystone:
             return _missing(request)
         changes = (await request.json())["domain"]
         if not self._matches(changes.get("name", found["name"]), found["name"]) and self._named(changes["name"]):
-            return _error(409, "Conflict occurred attempting to store domain - Duplicate entry.")
+            return error(409, "Conflict occurred attempting to store domain - Duplicate entry.")
         found.update(changes)
         return web.json_response({"domain": found})
 
@@ -198,7 +198,7 @@ class StubKeystone:
         if found is None:
             return _missing(request)
         if found["enabled"]:
-            return _error(403, "Cannot delete a domain that is enabled, please disable it first.")
+            return error(403, "Cannot delete a domain that is enabled, please disable it first.")
         del self.domains[found["id"]]
         self.federated.forget_domain(found["id"])
         return web.Response(status=204)
@@ -209,11 +209,7 @@ async def _version(_request: web.Request) -> web.Response:
 
 
 def _missing(request: web.Request) -> web.Response:
-    return _error(404, f"Could not find domain: {request.match_info['id']}.")
-
-
-def _error(status: int, message: str) -> web.Response:
-    return web.json_response({"error": {"code": status, "message": message, "title": "x"}}, status=status)
+    return error(404, f"Could not find domain: {request.match_info['id']}.")
 
 
 @dataclass
