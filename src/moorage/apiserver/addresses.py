@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from moorage.apiserver.errors import internal, invalid
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, Entry, WatchCache
+from moorage.core.addresses import is_ip_address
 from moorage.core.meta import JsonObject
 from moorage.schema import FieldError
 from moorage.schema import invalid as invalid_value
@@ -62,7 +63,7 @@ class Addresses:
         taken: set[str] = set().union(*(addresses for addresses, _ in self._others(key)))
         if not requested:
             requested = self._free(taken)
-        elif requested != "None" and (not _is_address(requested) or self._moves(key, requested)):
+        elif requested != "None" and (not is_ip_address(requested) or self._moves(key, requested)):
             return []  # validation will reject it
         elif requested != "None" and not self._holds(key, requested) and (why := self._refused(requested, taken)):
             return [
@@ -118,11 +119,3 @@ class Addresses:
             elif given in taken:
                 errors.append(invalid_value(f"spec.ports[{at}].nodePort", given, "provided port is already allocated"))
         return errors
-
-
-def _is_address(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True

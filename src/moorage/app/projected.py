@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from moorage.core.digest import concealed_digest
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, namespaced_key
 from moorage.core.redaction import redacted_file
 from moorage.files import LARGE_FILE, read_failure, read_limited
 
@@ -47,17 +47,13 @@ async def rendered(client: Client, objects: Sequence[JsonObject]) -> dict[str, s
 
     ours = {kind.kind for kind in KINDS}
     mine = [obj for obj in objects if obj["kind"] in ours]
-    given = {(obj["kind"], _where(obj)): obj for obj in objects if obj["kind"] in ("Secret", "ConfigMap")}
-    for namespace in sorted({_where(obj).namespace for obj in mine}):
+    given = {(obj["kind"], namespaced_key(obj)): obj for obj in objects if obj["kind"] in ("Secret", "ConfigMap")}
+    for namespace in sorted({namespaced_key(obj).namespace for obj in mine}):
         for resource in (resources.SECRETS, resources.CONFIG_MAPS):
             for item in (await client.list(resource, namespace)).items:
-                given.setdefault((resource.kind, _where(item)), {**item, "kind": resource.kind})
+                given.setdefault((resource.kind, namespaced_key(item)), {**item, "kind": resource.kind})
     result = render_keystone(mine, given.values()) + render_cinder(mine, given.values())
     return {"/".join(name): concealed(data.decode(errors="replace"), name[-1]) for name, data in result.files.items()}
-
-
-def _where(obj: JsonObject) -> Key:
-    return Key(obj["metadata"].get("namespace") or "default", obj["metadata"]["name"])
 
 
 def concealed(text: str, name: str = "") -> str:

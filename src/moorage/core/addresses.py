@@ -207,3 +207,11 @@ def _number(text: str) -> int:
     if text[:2].lower() == "0x":
         return int(text[2:], 16)
     return int(text, 8 if text[0] == "0" else 10)
+
+
+def is_ip_address(text: str) -> bool:
+    try:
+        ip_address(text)
+    except ValueError:
+        return False
+    return True

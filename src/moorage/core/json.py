@@ -25,6 +25,14 @@ def loads(data: bytes | str) -> Any:
         return json.loads(data)
 
 
+def loads_or_none(body: bytes) -> Any:
+    """Decode JSON, or return None if it is invalid."""
+    try:
+        return loads(body) if body else None
+    except (ValueError, RecursionError):
+        return None
+
+
 def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     try:
         data = orjson.dumps(value, default, _STRICT)

@@ -60,6 +60,12 @@ def key_of(obj: Mapping[str, Any]) -> Key:
     return Key(meta.get("namespace", ""), meta["name"])
 
 
+def namespaced_key(obj: JsonObject) -> Key:
+    """The key of a manifest, which may omit its namespace."""
+    key = key_of(obj)
+    return Key(key.namespace or "default", key.name)
+
+
 def ref_of(obj: Mapping[str, Any]) -> Ref:
     return Ref(obj["apiVersion"], obj["kind"], key_of(obj), obj["metadata"].get("uid", ""))
 

@@ -109,10 +109,10 @@ def subject_of(name: str, organization: str = "") -> x509.Name:
 
 
 def alternative_names(names: Sequence[str]) -> x509.SubjectAlternativeName:
-    return x509.SubjectAlternativeName([_general_name(name) for name in names])
+    return x509.SubjectAlternativeName([general_name(name) for name in names])
 
 
-def _general_name(name: str) -> x509.GeneralName:
+def general_name(name: str) -> x509.GeneralName:
     try:
         return x509.IPAddress(ipaddress.ip_address(name))
     except ValueError:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, namespaced_key
 from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.assignments import assignments_of
 from moorage.keystone.backend.ldap.api_config import api_config
@@ -31,7 +31,7 @@ from moorage.keystone.types.external import ExternalKeystone
 from moorage.keystone.types.federation import Oidc
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.keystone.types.service import Keystone
-from moorage.openstack.offline import References, Skipped, identified, namespaced_key
+from moorage.openstack.offline import References, Skipped, identified
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 from moorage.core.conditions import true
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, namespaced_key
 from moorage.core.secret_data import SecretFault
 from moorage.keystone import placeholders
 from moorage.keystone.backend.provider.metadata import source_of
@@ -39,7 +39,7 @@ from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.rules import common_features
 from moorage.openstack.external.vertical_autoscaling import vertical_feature
-from moorage.openstack.offline import References, Rendered, Skipped, identified, namespaced_key
+from moorage.openstack.offline import References, Rendered, Skipped, identified
 from moorage.openstack.oslo import ConfigFault
 from moorage.render.bundle import Bundle
 

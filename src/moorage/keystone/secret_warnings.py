@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from itertools import chain
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, namespaced_key
 from moorage.core.secret_data import as_stored, secret_bytes
 from moorage.render.apache import is_command
 
@@ -24,12 +24,12 @@ _DOCUMENT: Final = "idp-metadata.xml"
 
 def find_secret_warnings(admitted: Iterable[JsonObject], others: Iterable[JsonObject]) -> Iterator[tuple[Key, str]]:
     """Yield each warning with the key of the backend that references the Secret."""
-    secrets = {_key(obj): obj for obj in others if obj["kind"] == "Secret"}
+    secrets = {namespaced_key(obj): obj for obj in others if obj["kind"] == "Secret"}
     for obj in admitted:
         if obj["kind"] == KIND.kind:
             backend = KIND.parse(obj)
             yield from (
-                (_key(obj), why)
+                (namespaced_key(obj), why)
                 for why in chain(_bundles(backend, secrets), _metadata(backend, secrets), _commands(backend, secrets))
             )
 
@@ -84,8 +84,3 @@ def _commands(backend: KeystoneIdentityBackend, secrets: Mapping[Key, JsonObject
 def _content(secret: JsonObject | None, key: str) -> bytes | None:
     """Return a key's value, which is empty if the key is missing, or None if the Secret was not given."""
     return None if secret is None else secret_bytes(as_stored(secret), key)
-
-
-def _key(obj: JsonObject) -> Key:
-    key = key_of(obj)
-    return Key(key.namespace or "default", key.name)

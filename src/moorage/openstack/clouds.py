@@ -12,7 +12,6 @@ from contextlib import contextmanager
 from copy import deepcopy
 from pathlib import Path
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 from keystoneauth1 import exceptions
 from keystoneauth1.loading import Opt
@@ -23,6 +22,7 @@ from openstack.exceptions import ConfigException
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
+from moorage.core.urls import is_http_url
 from moorage.files import MEDIUM_FILE, check_size, read_failure
 
 from . import clouds_file
@@ -187,7 +187,7 @@ def _prompt(option: Opt, config: JsonObject) -> str:
 
 
 def _check_connection(region: CloudRegion, origin: str) -> None:
-    if (url := region.auth.get("auth_url")) and not _is_http_url(url):
+    if (url := region.auth.get("auth_url")) and not is_http_url(url):
         fix = f"Set it in {origin}, like https://cloud.example.org/identity"
         raise InputError("auth_url", "must be an http or https URL", fix)
 
@@ -200,14 +200,6 @@ def _check_connection(region: CloudRegion, origin: str) -> None:
         if path and (fault := _file_fault(Path(path).expanduser())):
             place = f"OS_{key.upper()}" if _variable(key) else origin
             raise InputError(f"{key} {path}", fault, f"Correct it in {place}")
-
-
-def _is_http_url(url: str) -> bool:
-    try:
-        parts = urlsplit(url)
-        return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
-    except ValueError:
-        return False
 
 
 def _origin(files: Sequence[clouds_file.CloudsFile], name: str | None) -> str:

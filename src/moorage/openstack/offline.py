@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key, namespaced_key
 from moorage.core.secret_data import as_stored
 from moorage.render.bundle import Bundle
 
@@ -58,11 +58,6 @@ class References:
 
     def config_map(self, namespace: str, name: str | None) -> JsonObject | None:
         return self._objects.get(("ConfigMap", Key(namespace, name))) if name else None
-
-
-def namespaced_key(obj: JsonObject) -> Key:
-    key = key_of(obj)
-    return Key(key.namespace or "default", key.name)
 
 
 def identified(obj: JsonObject) -> JsonObject:

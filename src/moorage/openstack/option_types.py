@@ -5,7 +5,6 @@ The checks follow oslo.config's parsers. Where one is only approximated, it acce
 
 from __future__ import annotations
 
-import ipaddress
 import json
 import re
 import sys
@@ -15,6 +14,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Any, Final, NamedTuple
 
+from moorage.core.addresses import is_ip_address
 from moorage.core.meta import JsonObject
 
 TRUE_WORDS: Final = frozenset({"true", "1", "on", "yes"})
@@ -66,7 +66,7 @@ class OptionType:
                 found = _URI.match(value)
                 return found is not None and (not self.choices or found[1].lower() in self.choices)
             case _:
-                return _is_ip(value) or (self.kind == "host" and _is_host(value))
+                return is_ip_address(value) or (self.kind == "host" and _is_host(value))
 
     def _accepts_number(self, value: str) -> bool:
         try:
@@ -107,14 +107,6 @@ class OptionType:
             f", each {self.item}" if self.item else "",
         )
         return _NOUNS[self.kind] + "".join(details)
-
-
-def _is_ip(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True
 
 
 def _is_host(text: str) -> bool:

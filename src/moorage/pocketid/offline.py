@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, namespaced_key
 from moorage.core.outcome import Outcome
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import as_stored
@@ -56,7 +56,7 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
     """Render one instance. `image` is the default for an instance that sets none."""
     instance = KIND.parse({**obj, "metadata": {**obj["metadata"], "uid": _UID}})
     named = {Key(instance.metadata.namespace, name) for name in referenced_secrets(instance)}
-    sources = {item["metadata"]["name"]: as_stored(item) for item in secrets if _key(item) in named}
+    sources = {item["metadata"]["name"]: as_stored(item) for item in secrets if namespaced_key(item) in named}
     deployed = WorkloadState(instance.spec.image or image, _existing_claim(instance), sources)
     manifests: list[JsonObject] = []
     for rule in (*STARTUP_RULES, *POST_START_RULES):
@@ -68,10 +68,6 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
                 return Rendered(tuple(map(_without_digests, manifests)), _message(result))
             deployed = _simulate(instance, deployed, result, manifests)
     return Rendered(tuple(map(_without_digests, manifests)))
-
-
-def _key(obj: JsonObject) -> Key:
-    return Key(obj["metadata"].get("namespace") or "default", obj["metadata"]["name"])
 
 
 def _existing_claim(instance: PocketIDInstance) -> Live:

@@ -16,14 +16,14 @@ from moorage.app.projected import documents
 from moorage.app.saved_documents import saved_documents
 from moorage.cinder.export import VolumeBackend, volume_backends
 from moorage.core.errors import InputError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, namespaced_key
 from moorage.files import SMALL_FILE, read_limited
 from moorage.keystone.backend.reference import is_external
 from moorage.keystone.export import Identity, Logins, identity, logins
 from moorage.keystone.offline import Documents
 from moorage.keystone.types.backend import KIND as IDENTITY_BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
-from moorage.openstack.offline import References, Skipped, namespaced_key
+from moorage.openstack.offline import References, Skipped
 from moorage.runtime.manifests.files import Note
 from moorage.runtime.manifests.offline import Finding
 

@@ -138,13 +138,3 @@ def describe_unread(node: RegisteredNode, read: Iterable[RegisteredNode]) -> str
     if any(other.identity.place == identity.place for other in read):
         history += ", and was replaced by a node with an empty directory"
     return f"the audit log of {identity.place} is missing ({history})"
-
-
-def registered_nodes(entries: Iterable[tuple[str, bytes]]) -> dict[str, str]:
-    """Return the `host:directory` of each node ID."""
-    return dict(node.identity for node in list_nodes(item for item in entries if item[0].startswith(NODES)))
-
-
-def missing_nodes(entries: Iterable[tuple[str, bytes]], coverage: Coverage) -> list[str]:
-    """Return the `host:directory` of each registered node whose log was not read."""
-    return sorted({node.identity.place for node in unread_nodes(list_nodes(entries), coverage)})

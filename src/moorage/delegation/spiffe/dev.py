@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import ipaddress
 import json
 import secrets
 import time
@@ -23,6 +22,7 @@ from joserfc.jwk import ECKey
 
 from moorage.core.errors import InputError
 from moorage.files import create_directory, write_atomic
+from moorage.http.certificates import general_name
 
 _CA_LIFETIME: Final = timedelta(days=3650)
 _BACKDATE: Final = timedelta(minutes=5)
@@ -107,16 +107,9 @@ def _name(organization: str) -> x509.Name:
     return x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, organization)])
 
 
-def _host(host: str) -> x509.GeneralName:
-    try:
-        return x509.IPAddress(ipaddress.ip_address(host))
-    except ValueError:
-        return x509.DNSName(host)
-
-
 def _template(key: ECKey, uri: str, hosts: Iterable[str], lifetime: timedelta, *, ca: bool) -> x509.CertificateBuilder:
     now = datetime.now(UTC)
-    names = [x509.UniformResourceIdentifier(uri), *map(_host, hosts)]
+    names = [x509.UniformResourceIdentifier(uri), *map(general_name, hosts)]
     usage = x509.KeyUsage(
         digital_signature=not ca,
         key_cert_sign=ca,

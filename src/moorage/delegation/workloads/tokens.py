@@ -10,7 +10,7 @@ from typing import Final
 from joserfc.util import urlsafe_b64decode
 from pydantic import BaseModel, FiniteFloat, ValidationError
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, value_at
 from moorage.delegation.config import MAX_CLOCK_SKEW
 from moorage.delegation.errors import describe
 
@@ -94,7 +94,7 @@ class WorkloadToken:
             yield "event_name: pull_request_target is refused, because anyone who opens a pull request starts it"
 
     def audit_details(self) -> JsonObject:
-        found = {name: _text(_lookup(self.claims, path)) for name, path in _AUDITED_CLAIMS.items()}
+        found = {name: _text(value_at(self.claims, *path)) for name, path in _AUDITED_CLAIMS.items()}
         identifiers = {name: text[:_MAX_AUDITED_LENGTH] for name, text in found.items() if text}
         return {"key_id": self.key_id, **identifiers}
 
@@ -111,12 +111,6 @@ def parse_token(text: str) -> WorkloadToken | None:
         return None
 
     return WorkloadToken(parts[0], header.kid, payload.iss, payload.sub, dict(payload))
-
-
-def _lookup(value: object, path: tuple[str, ...]) -> object:
-    for name in path:
-        value = value.get(name) if isinstance(value, dict) else None
-    return value
 
 
 def _text(value: object) -> str | None:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from moorage.openstack.identity.access import SERVICE_PROJECTS
+
 from .model import DEFAULT_DOMAIN_ID, Access, Account, Kind, Source
 
-_SERVICE_PROJECTS: Final = ("service", "services")
 _DOMAIN_ADMINISTRATORS: Final = ("heat_domain_admin", "magnum_domain_admin")
 _BOOTSTRAP_SCOPES: Final = {("system", "all"), ("project", "admin")}
 
@@ -18,7 +19,7 @@ def service_evidence(account: Account, roles: list[Access], service_role_ids: se
             return f"it has the role {role.description}"
 
     projects = {role.details["scopeName"].lower() for role in roles if role.details["scope"] == "project"}
-    if projects and projects.issubset(_SERVICE_PROJECTS):
+    if projects and projects.issubset(SERVICE_PROJECTS):
         return "its only project is that of the services"
     if account.source is Source.LOCAL and account.name in _DOMAIN_ADMINISTRATORS:
         return "a service manages the users of its own domain under this name"

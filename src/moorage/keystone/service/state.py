@@ -8,7 +8,7 @@ from datetime import datetime
 
 from moorage.core.conditions import Condition
 from moorage.core.health import Check
-from moorage.core.meta import JsonObject, Key, ResourceType, controlled_by
+from moorage.core.meta import JsonObject, Key, ResourceType, controlled_by, owners_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.types.service import AdminLogin, Keystone
 from moorage.openstack.adoption.job import Findings
@@ -95,6 +95,10 @@ class KeystoneState:
 
     def owns(self, obj: JsonObject) -> bool:
         return controlled_by(obj, self.inputs.keystone.metadata.uid)
+
+    def has_other_controller(self, secret: JsonObject) -> bool:
+        """A Secret that the user supplies has no controller, and is accepted."""
+        return any(owner.get("controller") for owner in owners_of(secret)) and not self.owns(secret)
 
     def job_step(self, step: Step, job: JsonObject, reasons: JobReasons) -> Plan | Waiting | Stalled | None:
         """Return what remains to be done for a Job, or None once it has completed."""

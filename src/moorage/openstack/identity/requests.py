@@ -183,7 +183,7 @@ class Caller:
             where = host_port(server.host, server.port)
             raise _failure_type(error)(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
 
-        return _Response(response.status, response.headers, _decoded(response.body))
+        return _Response(response.status, response.headers, wire.loads_or_none(response.body))
 
     async def own_token(self) -> SecretText:
         return (await self._token()).text
@@ -268,14 +268,6 @@ def _expiry(request: str, body: Any) -> datetime:
         return end if end.tzinfo else end.replace(tzinfo=UTC)
     except (KeyError, TypeError, ValueError, AttributeError):
         raise InvalidResponse(request, "the response does not say when the token expires") from None
-
-
-def _decoded(body: bytes) -> Any:
-    """Decode JSON, or return None if it is invalid."""
-    try:
-        return wire.loads(body) if body else None
-    except (ValueError, RecursionError):
-        return None
 
 
 def _failure_type(error: HttpError) -> type[Unreachable]:

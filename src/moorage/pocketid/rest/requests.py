@@ -18,14 +18,14 @@ from email.utils import parsedate_to_datetime
 from functools import lru_cache
 from http.cookies import CookieError, SimpleCookie
 from typing import Any, Final, Literal, TypeAlias
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import quote, urlencode
 
 from moorage.core import json as wire
 from moorage.core.backoff import parse_retry_after
 from moorage.core.digest import concealed_digest
 from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
-from moorage.core.urls import host_port
+from moorage.core.urls import host_port, is_http_url
 from moorage.http import client as calls
 from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge, TlsError
 from moorage.http.ssrf import UnusableRoots, trust
@@ -196,10 +196,10 @@ class Caller:
                 f"the response would take more than {MAX_DECODED_SIZE >> 20} MiB of memory",
                 response.status,
             )
-        return RestResponse(response.status, response.headers, _decoded(response.body), weight)
+        return RestResponse(response.status, response.headers, wire.loads_or_none(response.body), weight)
 
     def _http_server(self, call: Call) -> calls.Server:
-        if not _is_address(self.url):
+        if not is_http_url(self.url):
             raise InvalidResponse(call.request, "the server's address is not an http or https URL")
         ca = self._server.ca
         return self._http.server(self.url, None if ca is None else _trusted(ca, self._server.any_name))
@@ -259,14 +259,6 @@ def _parse_date(text: str) -> datetime | None:
 
 
 @lru_cache(maxsize=64)
-def _is_address(url: str) -> bool:
-    try:
-        where = urlsplit(url)
-        return where.scheme in ("http", "https") and bool(where.hostname) and where.port != 0
-    except ValueError:
-        return False
-
-
 def _sendable(key: str) -> bool:
     return bool(key) and key.isascii() and key.isprintable()
 
@@ -292,14 +284,6 @@ def _texts(body: Any) -> Iterator[str]:
         case list():
             for value in body:
                 yield from _texts(value)
-
-
-def _decoded(body: bytes) -> Any:
-    """Decode JSON, or return None if it is invalid."""
-    try:
-        return wire.loads(body) if body else None
-    except (ValueError, RecursionError):
-        return None
 
 
 def _cause(error: HttpError, where: str) -> str:

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.openstack.identity.access import SYSTEM, Grant, Scope, grant_in, scope_in
+from moorage.openstack.identity.access import SERVICE_PROJECTS, SYSTEM, Grant, Scope, grant_in, scope_in
 from moorage.openstack.identity.client import Identity, NotFound
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.requests import quoted
 
 from .record import Entry
-
-_SERVICE_PROJECTS: Final = ("service", "services")
 
 
 def is_admin(entry: Entry) -> bool:
@@ -86,7 +83,7 @@ def _actor_of(assignment: JsonObject) -> str:
 
 async def _is_for_people(identity: Identity, scope: Scope) -> bool:
     target = await identity.access.find(scope.kind, scope.id)
-    return bool(target.get("enabled")) and target["name"].lower() not in _SERVICE_PROJECTS
+    return bool(target.get("enabled")) and target["name"].lower() not in SERVICE_PROJECTS
 
 
 async def _has_enabled_user(identity: Identity, assignment: JsonObject) -> bool:

@@ -76,15 +76,9 @@ def _rollover(state: KeystoneState) -> Plan | None:
     if not state.owns(staged) or (state.inputs.unparseable and not active):
         return None
     usable = isinstance(read_pair(data_of(staged) or {}), Pair)
-    if usable and SWITCH in requested and present is not None and not _foreign(state, present):
+    if usable and SWITCH in requested and present is not None and not state.has_other_controller(present):
         return Plan("FederationSecrets", (SwitchPair(present, staged),))
     return None if usable and STAGE in requested else Plan("FederationSecrets", (Remove(SECRET, staged),))
-
-
-def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
-    """Whether another object controls the Secret. A user-supplied pair has no controller."""
-    owners = secret["metadata"].get("ownerReferences") or ()
-    return any(owner.get("controller") for owner in owners) and not state.owns(secret)
 
 
 def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:

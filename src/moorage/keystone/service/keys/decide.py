@@ -158,7 +158,7 @@ def _usable(state: KeystoneState, found: _Repository) -> Plan | Stalled | None:
         text = f'Secret "{found.secret}": {why}. Restore it from a backup; to generate new keys, delete it'
         return Stalled(f"{found.key_type}KeysInvalid", text)
     for secret in (found.live, found.staging):
-        if secret is not None and _foreign(state, secret):
+        if secret is not None and state.has_other_controller(secret):
             return Stalled(
                 f"{found.key_type}KeysInvalid", f'Secret "{secret["metadata"]["name"]}" belongs to another object'
             )
@@ -172,12 +172,6 @@ def _lost(state: KeystoneState, found: _Repository) -> tuple[Warn, ...]:
     harm = "existing tokens are rejected" if found.key_type == "Fernet" else "stored credentials cannot be read"
     text = f'Secret "{found.secret}" was missing, so new keys were generated: {harm} until it is restored from a backup'
     return (Warn(f"{found.key_type}KeysLost", text),)
-
-
-def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
-    """Whether another object controls the Secret. User-supplied keys have no controller and are accepted."""
-    owners = secret["metadata"].get("ownerReferences") or ()
-    return any(owner.get("controller") for owner in owners) and not state.owns(secret)
 
 
 def _staged(state: KeystoneState, found: _Repository) -> Plan | None:
