@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from moorage import __version__
 from moorage.app.cluster import Target, with_client
-from moorage.app.machine.prerequisites import Check
+from moorage.app.machine.prerequisites import Prerequisite
 from moorage.app.operator_version import running_operator
 from moorage.app.systems import KINDS
 from moorage.core.errors import ExternalError, MoorageError
@@ -26,13 +26,13 @@ _APPLY_CRDS: Final = (
 )
 
 
-def check_installation(target: Target) -> list[Check]:
-    async def work(client: Client, _namespace: str) -> list[Check]:
+def check_installation(target: Target) -> list[Prerequisite]:
+    async def work(client: Client, _namespace: str) -> list[Prerequisite]:
         async with asyncio.timeout(_SECONDS):
             version = await client.raw("GET", "/version", expect="gitVersion")
 
         return [
-            Check("API server", True, version["gitVersion"]),
+            Prerequisite("API server", True, version["gitVersion"]),
             await _check("CRDs", _crds, client),
             await _check("operator", _operator, client),
             await _check("webhook", _webhook, client),
@@ -44,18 +44,18 @@ def check_installation(target: Target) -> list[Check]:
         return [_failed("API server", error)]
 
 
-async def _check(name: str, describe: Callable[[Client], Awaitable[str]], client: Client) -> Check:
+async def _check(name: str, describe: Callable[[Client], Awaitable[str]], client: Client) -> Prerequisite:
     try:
         async with asyncio.timeout(_SECONDS):
-            return Check(name, True, await describe(client))
+            return Prerequisite(name, True, await describe(client))
     except (MoorageError, TimeoutError) as error:
         return _failed(name, error)
 
 
-def _failed(name: str, error: MoorageError | TimeoutError) -> Check:
+def _failed(name: str, error: MoorageError | TimeoutError) -> Prerequisite:
     if isinstance(error, TimeoutError):
-        return Check(name, False, f"no response within {_SECONDS}s", fix="Check the kubeconfig and the network")
-    return Check(name, False, ": ".join(filter(None, (error.what, error.why))), fix=error.fix)
+        return Prerequisite(name, False, f"no response within {_SECONDS}s", fix="Check the kubeconfig and the network")
+    return Prerequisite(name, False, ": ".join(filter(None, (error.what, error.why))), fix=error.fix)
 
 
 async def _crds(client: Client) -> str:

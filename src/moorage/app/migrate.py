@@ -16,7 +16,7 @@ from moorage.runtime.manifests.offline import Finding, lint
 from moorage.schema import Kind
 
 
-class Report(NamedTuple):
+class MigrationReport(NamedTuple):
     objects: int
     findings: tuple[Finding, ...]
 
@@ -31,7 +31,7 @@ class Report(NamedTuple):
         return {"safe": self.safe, "objects": self.objects, "findings": rows}
 
 
-async def check(client: Client, namespace: str) -> Report:
+async def check(client: Client, namespace: str) -> MigrationReport:
     """Check the CRDs of Moorage's API groups, and their objects in a namespace, or in all if it is empty."""
     ours = {(kind.group, kind.kind): kind for kind in KINDS}
     groups = {kind.group for kind in KINDS}
@@ -62,7 +62,7 @@ async def check(client: Client, namespace: str) -> Report:
 
     # Admit them as new objects. An update is allowed to keep invalid values, which would hide them.
     findings += lint([("", 0, obj) for obj in pruned], (), ADMISSIONS).findings
-    return Report(count, tuple(sorted(findings, key=lambda item: (item.namespace, item.kind, item.name))))
+    return MigrationReport(count, tuple(sorted(findings, key=lambda item: (item.namespace, item.kind, item.name))))
 
 
 async def _objects(client: Client, crd: JsonObject, kind: Kind[Any] | None, namespace: str) -> Sequence[JsonObject]:

@@ -15,7 +15,7 @@ from moorage.cli.output import print_report
 from moorage.cli.state import check_state_options, current_option, out_option, prune_option, state_option
 
 if TYPE_CHECKING:
-    from moorage.app.plan.report import Report
+    from moorage.app.plan.report import PlanReport
     from moorage.app.plan.resources import Resources
     from moorage.kube.client import Client
 
@@ -103,7 +103,7 @@ def command(
     with open_cloud(os_cloud) as region:
         cloud = Cloud(region)
 
-        async def work(client: Client | None, where: str) -> Report:
+        async def work(client: Client | None, where: str) -> PlanReport:
             resources = await load(manifests, cloud.url, client, where, delete=delete)
             return await simulate(complete(resources), cloud, allowed)
 
@@ -119,7 +119,7 @@ def command(
     raise click.exceptions.Exit(_exit_status(report))
 
 
-def _exit_status(report: Report) -> int:
+def _exit_status(report: PlanReport) -> int:
     if report.has_failed_reads:
         return 3
     if report.obstacles:

@@ -16,7 +16,7 @@ from moorage.cli.options import allowed_networks_option
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.app.plan.report import Report
+    from moorage.app.plan.report import PlanReport
     from moorage.app.state.declare import Request
     from moorage.app.state.session import Result
 
@@ -110,7 +110,7 @@ def change_cloud(options: StateOptions, request: Request, *, dry_run: bool, curr
     raise click.exceptions.Exit(1 if result.problems or result.next_steps else 0)
 
 
-def _show_new_plan(plan: Report) -> None:
+def _show_new_plan(plan: PlanReport) -> None:
     click.echo(f"\nStopped before a change that the plan above did not show. The new plan:\n\n{plan.to_text()}")
 
 

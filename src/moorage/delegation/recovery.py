@@ -16,7 +16,7 @@ from .audit.events import Event
 from .audit.log import AuditLog
 from .audit.node_identity import NodeIdentity
 from .audit.nodes import NODES, PROCESSES, RegisteredNode, find_node, list_nodes
-from .audit.reports import Report, parse_reports
+from .audit.reports import NodeReport, parse_reports
 from .audit.rollback import ROLLED_BACK_KEY, RollbackGuard, latest_change_entries, reported_missing
 from .config import Config
 from .context import StoreOpener
@@ -166,7 +166,7 @@ async def _read_status(config: Config, store: Store) -> StoreStatus:
     return StoreStatus([NodeStatus(node, state, last_served.get(node)) for node, state in states.items()], mark)
 
 
-def _reports(mark: list[Entry], stored: Checkpoint) -> list[Report]:
+def _reports(mark: list[Entry], stored: Checkpoint) -> list[NodeReport]:
     """The nodes' reports, with one for the node that set the mark if it wrote none."""
     values = [(entry.key, entry.value) for entry in mark]
     reports = parse_reports(values)
@@ -174,11 +174,11 @@ def _reports(mark: list[Entry], stored: Checkpoint) -> list[Report]:
     explained = {change for report in reports for change in report.missing}
     if missing := [change for change in reported_missing(values) if change not in explained]:
         shares_history = Checkpoint(writers=dict(missing)).shares_history(stored)
-        reports.append(Report(node=_UNNAMED, missing=missing, shares_history=shares_history))
+        reports.append(NodeReport(node=_UNNAMED, missing=missing, shares_history=shares_history))
     return reports
 
 
-def _reported_state(report: Report, *, is_registered: bool) -> NodeState:
+def _reported_state(report: NodeReport, *, is_registered: bool) -> NodeState:
     if not report.missing:
         return NodeState.NOTHING_MISSING
     if is_registered or report.shares_history:

@@ -14,7 +14,7 @@ from tests.keystone.plan.drift import change_by_hand
 from tests.keystone.state.harness import NOBODY, directory
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.plan.report import Report
+from moorage.app.plan.report import PlanReport
 from moorage.core.errors import RefusedError
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
@@ -138,14 +138,14 @@ async def test_number_of_plans_is_bounded(site):
 
 @contextmanager
 def plans_in_request_log(cloud):
-    to_text = Report.to_text
+    to_text = PlanReport.to_text
 
     def logged(plan):
         cloud.accepted.append(("PLAN", "", plan))
         return to_text(plan)
 
     cloud.accepted.clear()
-    with patch.object(Report, "to_text", logged):
+    with patch.object(PlanReport, "to_text", logged):
         yield
 
 

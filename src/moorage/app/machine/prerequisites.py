@@ -48,7 +48,7 @@ _OLD_IMAGE = 30 * 24 * 3600
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class Prerequisite:
     """One prerequisite. If it is missing, either a Debian `package` or a `fix` provides it."""
 
     name: str
@@ -58,23 +58,25 @@ class Check:
     fix: str = ""
 
 
-def check_machine(data: Path | None = None) -> list[Check]:
+def check_machine(data: Path | None = None) -> list[Prerequisite]:
     """The prerequisites of `moorage up`. It builds images on demand, so this reserves space for only one."""
     missing = unbuilt([name for recipe in IMAGES for name in recipe.names])
     return _checks(missing, {}, min(len(missing), 1), data or Path.home(), _GIB // 4)
 
 
-def image_ages() -> Iterator[Check]:
+def image_ages() -> Iterator[Prerequisite]:
     """An old image still works, so these checks always pass."""
     for recipe in (load(offered.folder) for offered in IMAGES):
         if (age := image_age(recipe)) is not None:
             advice = "; for security updates, run `moorage up --refresh-images`" if age > _OLD_IMAGE else ""
             if runs_replaced_build(default_cache() / recipe.folder_name):
                 advice += "; pods still run an older build until you restart the machine"
-            yield Check(recipe.reference, True, f"built {format_age(age)} ago from Debian {recipe.file.suite}{advice}")
+            yield Prerequisite(
+                recipe.reference, True, f"built {format_age(age)} ago from Debian {recipe.file.suite}{advice}"
+            )
 
 
-def check_demo(demo: str, *, ceph_20: bool = False) -> list[Check]:
+def check_demo(demo: str, *, ceph_20: bool = False) -> list[Prerequisite]:
     missing = unbuilt(CEPH_20_IMAGES if ceph_20 else DEMO_IMAGES[demo])
     programs = {} if ceph_20 else _DEMO_PROGRAMS.get(demo, {})
     data_space = _GIB if demo == "cinder" else _GIB // 4
@@ -87,7 +89,7 @@ def unbuilt(names: Sequence[str]) -> list[LoadedRecipe]:
     return [recipe for recipe in recipes if not os.path.isdir(default_cache() / recipe.folder_name / "root")]
 
 
-def install_command(checks: Sequence[Check]) -> str:
+def install_command(checks: Sequence[Prerequisite]) -> str:
     """The one command that installs every missing package, or an empty string."""
     packages = dict.fromkeys(check.package for check in checks if not check.ok and check.package)
     sudo = "sudo " if os.geteuid() else ""
@@ -95,7 +97,7 @@ def install_command(checks: Sequence[Check]) -> str:
     return f"{install} {' '.join(packages)}" if packages else ""
 
 
-def describe_missing(checks: Sequence[Check]) -> str:
+def describe_missing(checks: Sequence[Prerequisite]) -> str:
     """A line per failed check, then the install command. Empty if all passed."""
     lines = [f"  {item.name}: {item.detail}{f'. {item.fix}' if item.fix else ''}" for item in checks if not item.ok]
     if command := install_command(checks):
@@ -118,9 +120,9 @@ def warn_about_machine(data: Path) -> None:
 
 def _checks(
     to_build: Sequence[LoadedRecipe], programs: dict[str, str], images: int, data: Path, data_space: int
-) -> list[Check]:
+) -> list[Prerequisite]:
     if not sys.platform.startswith("linux"):
-        return [Check("Linux", False, f"this is {sys.platform}", fix="Use a Linux virtual machine")]
+        return [Prerequisite("Linux", False, f"this is {sys.platform}", fix="Use a Linux virtual machine")]
     return [
         _program("bwrap", "bubblewrap", "runs pods"),
         *_user_namespaces(),
@@ -132,12 +134,12 @@ def _checks(
     ]
 
 
-def _program(name: str, package: str, purpose: str) -> Check:
+def _program(name: str, package: str, purpose: str) -> Prerequisite:
     found = shutil.which(name)
-    return Check(Path(name).name, bool(found), found or f"not installed ({purpose})", package)
+    return Prerequisite(Path(name).name, bool(found), found or f"not installed ({purpose})", package)
 
 
-def _user_namespaces() -> Iterator[Check]:
+def _user_namespaces() -> Iterator[Prerequisite]:
     """Create a sandbox as the node does: as an unprivileged user, with its own /proc."""
     if bwrap := shutil.which("bwrap"):
         argv = [bwrap, "--unshare-user", "--disable-userns", "--unshare-pid", "--ro-bind", "/", "/", "--proc", "/proc"]
@@ -152,25 +154,25 @@ def _user_namespaces() -> Iterator[Check]:
         else "Allow unprivileged user namespaces (sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone "
         "and kernel.apparmor_restrict_unprivileged_userns). A container must be privileged"
     )
-    yield Check("user namespaces", not problem, problem or "available to unprivileged users", fix=fix)
+    yield Prerequisite("user namespaces", not problem, problem or "available to unprivileged users", fix=fix)
 
 
-def _interpreter() -> Check:
+def _interpreter() -> Prerequisite:
     """Start this Python as the node starts a container's supervisor: isolated, and without the environment."""
     problem = _failure_of([sys.executable, "-I", "-S", "-c", "import ctypes"])
     detail = f"{sys.executable} cannot supervise pods: {problem.splitlines()[-1]}" if problem else sys.executable
     fix = "Install Moorage with a Python that has the ctypes module and starts without LD_LIBRARY_PATH"
-    return Check("Python", not problem, detail, fix=fix)
+    return Prerequisite("Python", not problem, detail, fix=fix)
 
 
-def _kernel_calls() -> Check:
+def _kernel_calls() -> Prerequisite:
     try:
         check_calls()
         problem = ""
     except (OSError, ImportError) as error:
         problem = f"pods need memfd_create, pidfd_open and pidfd_send_signal: {error}"
     fix = "Use Linux 5.3 or later, and allow these calls in any seccomp filter"
-    return Check("system calls", not problem, problem or "memfd and pidfd are available", fix=fix)
+    return Prerequisite("system calls", not problem, problem or "memfd and pidfd are available", fix=fix)
 
 
 def _failure_of(argv: Sequence[str], user: int | None = None) -> str:
@@ -184,10 +186,12 @@ def _failure_of(argv: Sequence[str], user: int | None = None) -> str:
     return (result.stderr.strip().rstrip(".") or f"exit status {result.returncode}") if result.returncode else ""
 
 
-def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Check]:
+def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Prerequisite]:
     yield _program("mmdebstrap", "mmdebstrap", "builds images")
     has_uv = bool(find_spec("uv") or shutil.which("uv"))
-    yield Check("uv", has_uv, "installed" if has_uv else "not installed (builds images)", fix="Run `pip install uv`")
+    yield Prerequisite(
+        "uv", has_uv, "installed" if has_uv else "not installed (builds images)", fix="Run `pip install uv`"
+    )
     for suite in sorted({recipe.file.suite for recipe in recipes}):
         yield _apt_sources(suite)
     if os.geteuid():
@@ -195,20 +199,20 @@ def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Check]:
         yield _subordinate_ids()
 
 
-def _apt_sources(suite: str) -> Check:
+def _apt_sources(suite: str) -> Prerequisite:
     name = "apt sources"
     try:
         sources = asyncio.run(debian_sources(suite))
     except MissingKeyring as error:
-        return Check(name, False, f"{error.what} {error.why}", package=error.what)
+        return Prerequisite(name, False, f"{error.what} {error.why}", package=error.what)
     except MoorageError as error:
-        return Check(name, False, f"{error.what} {error.why}", fix=error.fix)
+        return Prerequisite(name, False, f"{error.what} {error.why}", fix=error.fix)
 
     hosts = dict.fromkeys(re.findall(r"://(?:\S*@)?([^/\s]+)", sources))
-    return Check(name, True, f"Debian {suite} from {', '.join(hosts) or 'local sources'}")
+    return Prerequisite(name, True, f"Debian {suite} from {', '.join(hosts) or 'local sources'}")
 
 
-def _subordinate_ids() -> Check:
+def _subordinate_ids() -> Prerequisite:
     try:
         user = getpass.getuser()
         tables = [Path(f"/etc/sub{kind}id").read_text().splitlines() for kind in "ug"]
@@ -218,12 +222,12 @@ def _subordinate_ids() -> Check:
     detail = (
         "subordinate IDs are assigned" if found else "building images needs root, or subordinate user and group IDs"
     )
-    return Check(
+    return Prerequisite(
         "root or subordinate IDs", found, detail, fix="Run as root, or add ranges to /etc/subuid and /etc/subgid"
     )
 
 
-def _disk_space(needs: Sequence[tuple[Path, int]]) -> Iterator[Check]:
+def _disk_space(needs: Sequence[tuple[Path, int]]) -> Iterator[Prerequisite]:
     """Check each filesystem against the sum of the bytes that its directories need."""
     filesystems: dict[int, tuple[Path, int]] = {}
     for path, size in needs:
@@ -236,4 +240,4 @@ def _disk_space(needs: Sequence[tuple[Path, int]]) -> Iterator[Check]:
         free = shutil.disk_usage(path).free
         detail = f"{path} has {free / _GIB:.1f} GiB free and needs {size / _GIB:.1f} GiB"
         fix = "Free some space, or move the images with XDG_CACHE_HOME and a demo's data with TMPDIR"
-        yield Check("disk space", free >= size, detail, fix=fix)
+        yield Prerequisite("disk space", free >= size, detail, fix=fix)

@@ -20,7 +20,7 @@ from moorage.keystone.offboarding.decide import Action, action_for, deletions, d
 from moorage.keystone.offboarding.guards import refusal, service_use
 from moorage.keystone.offboarding.model import Access, Account, Dependent, Inventory, Kind, Source
 from moorage.keystone.offboarding.reader import Reader, recording
-from moorage.keystone.offboarding.report import Report
+from moorage.keystone.offboarding.report import OffboardingReport
 from moorage.keystone.offboarding.roles import read_roles
 from moorage.keystone.offboarding.search import Search, unknown_user
 from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles, is_bootstrap_account
@@ -53,7 +53,7 @@ class Offboarding:
         self._api = Api(system)
         self._delegation = Cloud(system, delegation_endpoint)
 
-    def plan(self, user: str, domain: str | None) -> Report:
+    def plan(self, user: str, domain: str | None) -> OffboardingReport:
         search = Search(self._api, self._project_api, domain)
         account = search.find(user)
 
@@ -65,7 +65,7 @@ class Offboarding:
             raise unknown_user(user, [*search.gaps, *inventory.gaps])
 
         dependents = [*self._stacks(reader, inventory), *delegated.workloads(inventory)]
-        return Report(
+        return OffboardingReport(
             self._api.url,
             inventory,
             dependents,
@@ -76,7 +76,7 @@ class Offboarding:
             os_cloud=self._os_cloud,
         )
 
-    def apply(self, plan: Report) -> Report:
+    def apply(self, plan: OffboardingReport) -> OffboardingReport:
         """Delete only what the plan showed. Access that appeared since then is reported as active."""
         # Another administrator may have been removed while the prompt was waiting.
         account = plan.before.account

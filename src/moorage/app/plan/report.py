@@ -56,7 +56,7 @@ class Obstacle(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class PlanReport:
     url: str
     changes: Sequence[Change]
     obstacles: Sequence[Obstacle]
@@ -133,7 +133,7 @@ def build_report(
     backends: Sequence[JsonObject],
     uncompared: set[Key],
     cloud: Overlay,
-) -> Report:
+) -> PlanReport:
     """`backends` are the declared ones with their simulated status."""
     keystone = EXTERNAL.parse(resources.keystone)
 
@@ -170,7 +170,7 @@ def build_report(
         else:
             gaps += [Gap("directory", str(key_of(obj)), probe.message) for probe in unmet_probes(state)]
 
-    return Report(
+    return PlanReport(
         url, sorted(changes, key=lambda change: change.backend), obstacles, gaps, deployed_by=resources.deployed_by
     )
 

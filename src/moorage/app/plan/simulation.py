@@ -40,7 +40,7 @@ from .deployed_changes import deployed_change
 from .file_changes import FileComparison
 from .overlay import Overlay, Write
 from .remaining_roles import RemainingRole, remaining_roles
-from .report import Report, build_report
+from .report import PlanReport, build_report
 from .resources import Resources
 from .runner import CONTROLLERS, Runner
 from .stand_ins import with_same_user_ids, with_stored_bind_users
@@ -56,7 +56,7 @@ _USER_ROLES_FOUND: Final = "UserRolesFound"
 
 async def simulate(
     resources: Resources, reader: Reader, allowed: tuple[Network, ...] = (), lockouts: Lockouts | None = None
-) -> Report:
+) -> PlanReport:
     """Directories are really probed, and provider metadata is really fetched from `allowed` or public networks."""
     cloud = Overlay(reader)
     cloud.names.update(_recorded_names(resources.backends))

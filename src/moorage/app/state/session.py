@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from moorage.app.plan.changes import Change
-from moorage.app.plan.report import Obstacle, Report
+from moorage.app.plan.report import Obstacle, PlanReport
 from moorage.app.plan.resources import Resources, usable_manifests
 from moorage.app.plan.runner import CONTROLLERS
 from moorage.app.plan.simulation import ROLE_RETAINED, simulate
@@ -108,7 +108,7 @@ class Session:
         reclaimed_records(path, self._state, self.resources.backends, records)
         self._published = followed.renamed_in(read_published(out, self._stored))
 
-    async def plan(self, complete: Callable[[Resources], Resources] = lambda resources: resources) -> Report:
+    async def plan(self, complete: Callable[[Resources], Resources] = lambda resources: resources) -> PlanReport:
         """`complete` may add stand-ins for missing Secrets. Such a plan must not be applied."""
         declared = self.resources.secrets
         published = self._published.secrets
@@ -123,7 +123,7 @@ class Session:
         return replace(report, warnings=[*report.warnings, *self._earlier_failures(report), *others])
 
     def apply(
-        self, plan: Report, loop: asyncio.Runner, show: Callable[[Report], None], confirm: Callable[[], None]
+        self, plan: PlanReport, loop: asyncio.Runner, show: Callable[[PlanReport], None], confirm: Callable[[], None]
     ) -> Result:
         """Make only the changes of a plan that was shown. Even without changes, this checks the backends.
 
@@ -171,7 +171,7 @@ class Session:
             _report_edited_files(first_plan, self.resources, result)
         return result
 
-    async def _simulate(self, resources: Resources) -> Report:
+    async def _simulate(self, resources: Resources) -> PlanReport:
         report = await simulate(resources, self._cloud, self._allowed, self._lockouts)
 
         undeclared = [Obstacle(key, "NotDeclared", _UNDECLARED) for key in self._declaration.undeclared]
@@ -182,7 +182,7 @@ class Session:
             gaps=[gap for gap in report.gaps if gap.id != "address"],
         )
 
-    def _check_applicable(self, plan: Report) -> None:
+    def _check_applicable(self, plan: PlanReport) -> None:
         new = set(map(key_of, self._new_backends()))
         if any(item.backend in new and item.reason == "OwnedByAnotherBackend" for item in plan.obstacles):
             raise RefusedError("nothing was applied", "an operator or another state owns some objects", "See BLOCKED")
@@ -194,7 +194,7 @@ class Session:
         if has_files and self._out is None and not self._request.delete and not self.resources.deployed_by:
             raise InputError("--out", "is required, because these backends have files to install", "Name a new folder")
 
-    def _earlier_failures(self, plan: Report) -> Iterator[str]:
+    def _earlier_failures(self, plan: PlanReport) -> Iterator[str]:
         """A plan assumes that files are installed, so it may not find these again."""
         blocked = {(item.backend, item.reason) for item in plan.obstacles}
         for backend in self._state.backends:
@@ -306,7 +306,7 @@ def _continued(resources: Resources, store: Store) -> Resources:
     return replace(resources, keystone=keystone, backends=backends, secrets=secrets, installed={}, warnings=[])
 
 
-def _including(stopped: Sequence[Change], plan: Report) -> Report:
+def _including(stopped: Sequence[Change], plan: PlanReport) -> PlanReport:
     """A plan makes assumptions, such as a working web server, so it may again lack the change that was stopped."""
     planned = Approval(plan.changes)
     lasting = (item for item in stopped if not item.temporary)
@@ -321,7 +321,7 @@ def _confirm_again(confirm: Callable[[], None]) -> None:
         raise RefusedError(error.what, "only changes of the earlier plans were made", "Apply again to finish") from None
 
 
-def _report_edited_files(plan: Report, resources: Resources, result: Result) -> None:
+def _report_edited_files(plan: PlanReport, resources: Resources, result: Result) -> None:
     """Such a backend is Ready with its old files too. Only `--current` proves that they are still the old ones."""
     backends = map(BACKEND.parse, resources.backends)
     compared = {

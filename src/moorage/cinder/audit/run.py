@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from moorage.openstack.audit.findings import Finding, Gap, Result
-from moorage.openstack.audit.report import Report
+from moorage.openstack.audit.report import AuditReport
 
 from . import checks, image_checks
 from .collect import Collector
@@ -23,7 +23,7 @@ _CHECKS: Final = {
 """The rule, the parts of the snapshot that it needs, and the meaning of a clean result."""
 
 
-def audit(collector: Collector, *, with_storage: bool = False) -> Report:
+def audit(collector: Collector, *, with_storage: bool = False) -> AuditReport:
     snapshot = collector.snapshot
     collector.read_services()
     collector.read_pools()
@@ -60,7 +60,7 @@ def audit(collector: Collector, *, with_storage: bool = False) -> Report:
         reason = f"{len(recent)} are younger than --stuck-after, and the API does not show whether they still run"
         gaps.append(Gap("outside-api", "unfinished operations", reason))
 
-    return Report(collector.api.url, KINDS.in_order(findings), gaps, collector.api.requests, results)
+    return AuditReport(collector.api.url, KINDS.in_order(findings), gaps, collector.api.requests, results)
 
 
 def _result(findings: Sequence[Finding], gaps: Sequence[Gap], clean: str) -> tuple[Result, str]:

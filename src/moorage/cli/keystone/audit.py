@@ -99,7 +99,7 @@ def command(
     from moorage.keystone.audit.checks.advisories import check_version
     from moorage.keystone.audit.collect import collect
     from moorage.openstack.audit.findings import Gap
-    from moorage.openstack.audit.report import Report
+    from moorage.openstack.audit.report import AuditReport
     from moorage.openstack.clouds import open_cloud
 
     check_names({"--keystone": keystone, "--namespace": namespace})
@@ -124,7 +124,7 @@ def command(
 
     snapshot.gaps += [Gap("not-checked", *note) for note in sorted(deployment.unread)]
     checks = {id: (verdict.result, verdict.reason) for id, verdict in find_verdicts(snapshot).items()}
-    report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)
+    report = AuditReport(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)
     print_report(report, output)
     if out is not None:
         _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out), deployed_by)

@@ -16,7 +16,7 @@ from .node_identity import NodeIdentity
 REPORTS: Final = "meta/rolled_back/"
 
 
-class Report(Record):
+class NodeReport(Record):
     node: NodeIdentity
     missing: list[ChangeId]
     shares_history: bool
@@ -27,5 +27,5 @@ class Report(Record):
         return REPORTS + self.node.name
 
 
-def parse_reports(entries: Iterable[tuple[str, bytes]]) -> list[Report]:
-    return [Report.model_validate_json(value) for key, value in entries if key.startswith(REPORTS)]
+def parse_reports(entries: Iterable[tuple[str, bytes]]) -> list[NodeReport]:
+    return [NodeReport.model_validate_json(value) for key, value in entries if key.startswith(REPORTS)]

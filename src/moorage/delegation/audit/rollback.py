@@ -25,7 +25,7 @@ from moorage.delegation.store.opening import FORMAT_KEY, RESTORING
 
 from .checkpoint import BASELINE, ChangeId, Checkpoint
 from .node_identity import NodeIdentity
-from .reports import REPORTS, Report, parse_reports
+from .reports import REPORTS, NodeReport, parse_reports
 from .store_identity import store_ids, upgraded_store_id
 
 ROLLED_BACK_KEY: Final = "meta/rolled_back"
@@ -179,11 +179,11 @@ class RollbackGuard:
     async def _add_report(self, transaction: Transaction, missing: list[ChangeId]) -> None:
         self._identity = self._identity or await NodeIdentity.of_directory(self._directory)
         [entry] = await self._store.get(REPORTS + self._identity.name)
-        if entry and set(Report.model_validate_json(entry.value).missing).issuperset(missing):
+        if entry and set(NodeReport.model_validate_json(entry.value).missing).issuperset(missing):
             return
 
         shares_history = self.checkpoint.shares_history(await Checkpoint.of_store(self._store))
-        report = Report(node=self._identity, missing=missing, shares_history=shares_history)
+        report = NodeReport(node=self._identity, missing=missing, shares_history=shares_history)
         transaction.expect(report.key, entry)
         transaction.put(report.key, report.to_bytes())
 

@@ -16,7 +16,7 @@ MISSING_GRACE: Final = 86400
 _LOCAL_USER_ID: Final = re.compile(r"[0-9a-f]{32}")
 
 
-class Verdict(NamedTuple):
+class GrantVerdict(NamedTuple):
     """The state of a grant after a check. The default is a grant that is neither paused nor disabled."""
 
     loss: Loss | None = None
@@ -24,18 +24,18 @@ class Verdict(NamedTuple):
     disable_as: DisabledReason | None = None
 
 
-def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: int, *, sweeping: bool) -> Verdict:
+def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: int, *, sweeping: bool) -> GrantVerdict:
     """`sweeping` marks a check that no request or notification caused.
 
     It pauses a grant only if something is missing.
     """
     if isinstance(result, Access):
-        return Verdict()
+        return GrantVerdict()
 
     if sweeping and not _concerns_sweep(grant, result):
-        return Verdict()
+        return GrantVerdict()
     if result.pause_as is None:
-        return Verdict(disable_as=result.disable_as)  # this refusal has no grace period
+        return GrantVerdict(disable_as=result.disable_as)  # this refusal has no grace period
 
     loss = Loss(
         reason=result.pause_as,
@@ -49,12 +49,12 @@ def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: i
         loss = loss.model_copy(update={"confirmed_at": loss.confirmed_at or now})
 
     if not loss.disables:
-        return Verdict(loss)  # paused for as long as the loss lasts
+        return GrantVerdict(loss)  # paused for as long as the loss lasts
 
     end = _grace_end(grant, loss, grace_period)
     if now < end:
-        return Verdict(loss, end)
-    return Verdict(disable_as=result.disable_as)
+        return GrantVerdict(loss, end)
+    return GrantVerdict(disable_as=result.disable_as)
 
 
 def _concerns_sweep(grant: Grant, refusal: Refusal) -> bool:

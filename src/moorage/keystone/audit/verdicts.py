@@ -7,19 +7,19 @@ from typing import NamedTuple
 from moorage.openstack.audit.findings import Finding, Result
 
 
-class Verdict(NamedTuple):
+class CheckVerdict(NamedTuple):
     result: Result
     reason: str
     findings: tuple[Finding, ...] = ()
 
 
-def affected(*findings: Finding) -> Verdict:
-    return Verdict(Result.AFFECTED, f"see {findings[0].id}", findings)
+def affected(*findings: Finding) -> CheckVerdict:
+    return CheckVerdict(Result.AFFECTED, f"see {findings[0].id}", findings)
 
 
-def not_affected(reason: str) -> Verdict:
-    return Verdict(Result.NOT_AFFECTED, reason)
+def not_affected(reason: str) -> CheckVerdict:
+    return CheckVerdict(Result.NOT_AFFECTED, reason)
 
 
-def cannot_tell(reason: str, *findings: Finding) -> Verdict:
-    return Verdict(Result.CANNOT_TELL, reason, findings)
+def cannot_tell(reason: str, *findings: Finding) -> CheckVerdict:
+    return CheckVerdict(Result.CANNOT_TELL, reason, findings)

@@ -161,7 +161,7 @@ def _shadow_expired(account: Account) -> Step | None:
     return None
 
 
-class Check(NamedTuple):
+class AccountCheck(NamedTuple):
     """`find` returns a problem. Without one, the step passes with the message `fine` if `attributes` are readable."""
 
     step: str
@@ -173,25 +173,25 @@ class Check(NamedTuple):
 _IS_ENABLED: Final = "the account is enabled"
 _NOT_LOCKED: Final = "the account is not locked"
 _NOT_EXPIRED: Final = "neither the account nor its password has expired"
-_CHECKS: Final[Mapping[Product, tuple[Check, ...]]] = {
+_CHECKS: Final[Mapping[Product, tuple[AccountCheck, ...]]] = {
     Product.ACTIVE_DIRECTORY: (
-        Check(ENABLED, (ACCOUNT_CONTROL.attribute,), _windows_disabled, _IS_ENABLED),
-        Check(LOCKOUT, (_COMPUTED,), _windows_locked, _NOT_LOCKED),
-        Check(EXPIRY, ("accountExpires", "pwdLastSet", _COMPUTED), _windows_expired, _NOT_EXPIRED),
+        AccountCheck(ENABLED, (ACCOUNT_CONTROL.attribute,), _windows_disabled, _IS_ENABLED),
+        AccountCheck(LOCKOUT, (_COMPUTED,), _windows_locked, _NOT_LOCKED),
+        AccountCheck(EXPIRY, ("accountExpires", "pwdLastSet", _COMPUTED), _windows_expired, _NOT_EXPIRED),
     ),
     Product.DIRECTORY_SERVER: (
-        Check(ENABLED, (ACCOUNT_LOCK.attribute,), _inactivated, _IS_ENABLED),
-        Check(LOCKOUT, ("accountUnlockTime", "passwordRetryCount"), _dirsrv_locked, _NOT_LOCKED),
-        Check(EXPIRY, ("passwordExpirationTime",), _dirsrv_expired, "the password has not expired"),
+        AccountCheck(ENABLED, (ACCOUNT_LOCK.attribute,), _inactivated, _IS_ENABLED),
+        AccountCheck(LOCKOUT, ("accountUnlockTime", "passwordRetryCount"), _dirsrv_locked, _NOT_LOCKED),
+        AccountCheck(EXPIRY, ("passwordExpirationTime",), _dirsrv_expired, "the password has not expired"),
     ),
     Product.FREEIPA: (
-        Check(ENABLED, (ACCOUNT_LOCK.attribute,), _inactivated, _IS_ENABLED),
-        Check(LOCKOUT, ("krbLoginFailedCount",), _freeipa_locked, _NOT_LOCKED),
-        Check(EXPIRY, ("krbPrincipalExpiration", "krbPasswordExpiration"), _freeipa_expired, _NOT_EXPIRED),
+        AccountCheck(ENABLED, (ACCOUNT_LOCK.attribute,), _inactivated, _IS_ENABLED),
+        AccountCheck(LOCKOUT, ("krbLoginFailedCount",), _freeipa_locked, _NOT_LOCKED),
+        AccountCheck(EXPIRY, ("krbPrincipalExpiration", "krbPasswordExpiration"), _freeipa_expired, _NOT_EXPIRED),
     ),
     Product.OTHER: (
-        Check(LOCKOUT, ("pwdAccountLockedTime",), _ppolicy_locked, "no password policy has locked the account"),
-        Check(
+        AccountCheck(LOCKOUT, ("pwdAccountLockedTime",), _ppolicy_locked, "no password policy has locked the account"),
+        AccountCheck(
             EXPIRY,
             ("pwdEndTime", "pwdReset", "shadowExpire"),
             _ppolicy_expired,

@@ -24,7 +24,7 @@ class State(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class OffboardingReport:
     url: str
     before: Inventory
     dependents: list[Dependent]

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, key_of
-from moorage.keystone.backend.directory.trial import REPORT, TRIAL_OF, DirectoryTrial, Report
+from moorage.keystone.backend.directory.trial import REPORT, TRIAL_OF, DirectoryTrial, TrialReport
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.trial.connection import files_secret
@@ -99,12 +99,12 @@ def _job(state: KeystoneState, trial: DirectoryTrial, secret: JsonObject) -> Jso
     return trial_job(instance, trial.suffix, [secret["metadata"]["resourceVersion"]], template)
 
 
-def _report(state: KeystoneState, trial: DirectoryTrial, job: JsonObject) -> Report:
+def _report(state: KeystoneState, trial: DirectoryTrial, job: JsonObject) -> TrialReport:
     """A Job whose pod reported nothing counts only against the new settings."""
     assumed = Outcome.PASSED if jobs.job_state(job) == "complete" else Outcome.FAILED
     results = state.trial_results.get(job["metadata"]["uid"], Results(assumed, Outcome.PASSED))
 
-    return Report(
+    return TrialReport(
         declared=results.declared,
         served=results.served,
         message=f'Job "{trial.key.name}": {state.pod_failures.get(trial.key.name, "see its log")}',

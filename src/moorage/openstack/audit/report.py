@@ -18,7 +18,7 @@ _MAX_LINES: Final = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class AuditReport:
     url: str
     findings: Sequence[Finding]
     gaps: Sequence[Gap]

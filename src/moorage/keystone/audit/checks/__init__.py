@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from moorage.keystone.audit.findings import KINDS
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.keystone.audit.verdicts import Verdict
+from moorage.keystone.audit.verdicts import CheckVerdict
 from moorage.openstack.audit.findings import Finding
 
 from . import access, advisories, domains, federated_users, mappings, providers, security_guide
@@ -18,5 +18,5 @@ def find_faults(snapshot: Snapshot) -> list[Finding]:
     return KINDS.in_order(found)
 
 
-def find_verdicts(snapshot: Snapshot) -> dict[str, Verdict]:
+def find_verdicts(snapshot: Snapshot) -> dict[str, CheckVerdict]:
     return advisories.verdicts(snapshot) | security_guide.verdicts(snapshot)

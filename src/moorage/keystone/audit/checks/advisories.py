@@ -9,7 +9,7 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.keystone.audit.verdicts import Verdict, affected, cannot_tell, not_affected
+from moorage.keystone.audit.verdicts import CheckVerdict, affected, cannot_tell, not_affected
 from moorage.keystone.backend.advisories import ADVISORIES, ENABLED_FLAG, Advisory, converts_enabled_flag, first_fixed
 from moorage.keystone.backend.ldap.variant import enabled_flag_warnings
 from moorage.keystone.importing.domain_config import options_of
@@ -26,12 +26,12 @@ def check_version(version: str) -> None:
         raise InputError("--keystone-version", "must be an exact version, 20.0.0 or later", fix)
 
 
-def verdicts(snapshot: Snapshot) -> dict[str, Verdict]:
+def verdicts(snapshot: Snapshot) -> dict[str, CheckVerdict]:
     found = {advisory.id: _by_version(advisory, snapshot.version) for advisory in ADVISORIES}
     return found | {ENABLED_FLAG.id: _enabled_flag(snapshot, found[ENABLED_FLAG.id])}
 
 
-def _by_version(advisory: Advisory, version: str) -> Verdict:
+def _by_version(advisory: Advisory, version: str) -> CheckVerdict:
     if not version:
         return cannot_tell(f"needs --keystone-version ({advisory.title})")
 
@@ -53,7 +53,7 @@ def _may_contain_fix(advisory: Advisory, release: str) -> bool:
     return is_unmaintained or version in (*advisory.fixes, (advisory.fixes[-1][0] + 1, 0, 0))
 
 
-def _enabled_flag(snapshot: Snapshot, by_version: Verdict) -> Verdict:
+def _enabled_flag(snapshot: Snapshot, by_version: CheckVerdict) -> CheckVerdict:
     """A user whose flag is text proves the fault, whatever version was supplied."""
     why = f"Keystone reads user_enabled_attribute as text, so {ENABLED_FLAG.title} ({ENABLED_FLAG.id})"
     proven = {f"domain {snapshot.domain_name(id)}" for id in snapshot.text_flag_domains}

@@ -8,7 +8,7 @@ from typing import Final
 from moorage.core.urls import without_user
 from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Conf, Snapshot
-from moorage.keystone.audit.verdicts import Verdict, affected, cannot_tell, not_affected
+from moorage.keystone.audit.verdicts import CheckVerdict, affected, cannot_tell, not_affected
 from moorage.keystone.backend.ldap.options import TRUE_WORDS
 
 _DEFAULT_BODY_SIZE: Final = 114688
@@ -16,7 +16,7 @@ _LOOPBACK: Final = re.compile(r"http://(localhost|127(\.\d+){3}|\[::1\])(:\d+)?(
 _FILE: Final = "keystone.conf"
 
 
-def verdicts(snapshot: Snapshot) -> dict[str, Verdict]:
+def verdicts(snapshot: Snapshot) -> dict[str, CheckVerdict]:
     conf = snapshot.conf or Conf({}, is_complete=False)
     return {
         "Check-Identity-01": cannot_tell("on each host, check that /etc/keystone and its files belong to keystone"),
@@ -29,11 +29,11 @@ def verdicts(snapshot: Snapshot) -> dict[str, Verdict]:
     }
 
 
-def _unseen(option: str) -> Verdict:
+def _unseen(option: str) -> CheckVerdict:
     return cannot_tell(f"{option} was not seen; give --current the deployed keystone.conf")
 
 
-def _tls(snapshot: Snapshot) -> Verdict:
+def _tls(snapshot: Snapshot) -> CheckVerdict:
     urls = {url.rstrip("/").removesuffix("/v3") for url in (snapshot.url, *snapshot.endpoints)}
     plain = sorted(url for url in urls if url.lower().startswith("http://"))
     if exposed := [url for url in plain if not _LOOPBACK.fullmatch(url)]:
@@ -47,7 +47,7 @@ def _tls(snapshot: Snapshot) -> Verdict:
     return not_affected("auth_url and the catalog's identity endpoints use TLS")
 
 
-def _body_size(conf: Conf) -> Verdict:
+def _body_size(conf: Conf) -> CheckVerdict:
     """The guide wants the option set, but oslo.middleware applies the recommended value by default."""
     option = "max_request_body_size"
     size = conf.get("oslo_middleware", option, "") or conf.get("DEFAULT", option, str(_DEFAULT_BODY_SIZE))
@@ -60,7 +60,7 @@ def _body_size(conf: Conf) -> Verdict:
     return cannot_tell(why, findings.KEYSTONE_SETTING_SUSPECT.found(_FILE, why))
 
 
-def _admin_token(conf: Conf) -> Verdict:
+def _admin_token(conf: Conf) -> CheckVerdict:
     token = conf.get("DEFAULT", "admin_token", "")
     if token is None:
         return _unseen("admin_token")
@@ -69,7 +69,7 @@ def _admin_token(conf: Conf) -> Verdict:
     return not_affected("admin_token is not set")
 
 
-def _insecure_debug(snapshot: Snapshot, conf: Conf) -> Verdict:
+def _insecure_debug(snapshot: Snapshot, conf: Conf) -> CheckVerdict:
     value = conf.get("DEFAULT", "insecure_debug", "false")
     if snapshot.shows_debug_details or (value or "").lower() in TRUE_WORDS:
         return affected(findings.INSECURE_DEBUG_ENABLED.found(_FILE, "responses show anyone why a login failed"))
@@ -78,7 +78,7 @@ def _insecure_debug(snapshot: Snapshot, conf: Conf) -> Verdict:
     return not_affected("insecure_debug is off")
 
 
-def _token_provider(conf: Conf) -> Verdict:
+def _token_provider(conf: Conf) -> CheckVerdict:
     """The guide fails only uuid, which no supported release includes."""
     provider = conf.get("token", "provider", "fernet")
     if provider is None:

@@ -42,7 +42,7 @@ from moorage.schema.status import stored_rejection
 
 from . import probing
 from . import trial as trials
-from .trial import DirectoryTrial, Report
+from .trial import DirectoryTrial, TrialReport
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class Candidate:
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
+class GateVerdict:
     """The latest probe result, the rejection to record in the status, and the hold, if any.
 
     `mounted` is the result for the configuration that a hold keeps.
@@ -144,7 +144,7 @@ def _is_inside_target(ctx: ReconcileContext, ldap: Ldap) -> bool:
     return bool(ctx.cluster) and any(is_cluster_local(url, localhost=True) for url in split_urls(ldap.url))
 
 
-async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
+async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> GateVerdict:
     """Wait briefly for the probes, and decide whether to hold the change."""
     subject = (KIND.resource, candidate.backend.key)
     result, rejection = await _probe_declared(ctx, candidate)
@@ -154,11 +154,11 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
         ctx.probes.forget(subject, probing.MOUNTED)
         ctx.probes.lockouts.forget(subject, trials.NAME)
         hold = _hold_first_file(candidate, result, rejection) if candidate.is_first else None
-        return Verdict(result, _to_status(candidate, rejection), hold)
+        return GateVerdict(result, _to_status(candidate, rejection), hold)
 
     if edits := _unrecorded_edits(candidate.backend, mounted):
         served = await _probe_mounted(ctx, candidate, mounted)
-        return Verdict(result, _to_status(candidate, rejection), Hold(candidate.revision, edits=edits), served)
+        return GateVerdict(result, _to_status(candidate, rejection), Hold(candidate.revision, edits=edits), served)
 
     # The mounted settings cost a bind, so they are probed only if the declared ones may be held.
     was_rejected = stored_rejection(candidate.backend.status, candidate.revision, candidate.settings) is not None
@@ -187,7 +187,7 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
             found = _Comparison(Result.UNTESTABLE, Result.FAILED, refusal)
 
     decision = decide(found.served, found.declared, was_rejected=was_rejected, is_rotation=found.is_rotation)
-    verdict = Verdict(result, _to_status(candidate, rejection), None, trial=trial)
+    verdict = GateVerdict(result, _to_status(candidate, rejection), None, trial=trial)
     if decision is Decision.HOLD:
         hold = Hold(candidate.revision, found.cause, settings=candidate.settings)
         return replace(
@@ -196,7 +196,7 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate) -> Verdict:
     return replace(verdict, hold=Hold(candidate.revision)) if decision is Decision.WAIT else verdict
 
 
-def _with_report(probed: _Comparison, report: Report | None, *, has_new_login: bool) -> _Comparison:
+def _with_report(probed: _Comparison, report: TrialReport | None, *, has_new_login: bool) -> _Comparison:
     """Keystone's driver outranks the operator's probe, whose messages are more precise where both find a fault."""
     fault = probed.cause if probed.declared is Result.FAILED else None
     if report is None:

@@ -37,7 +37,7 @@ REPORT: Final = "report.json"
 _REASONS: Final = {Outcome.UNREACHABLE: "AddressUnreachable", Outcome.CREDENTIAL_REFUSED: "BindFailed"}
 
 
-class Report(BaseModel, frozen=True):
+class TrialReport(BaseModel, frozen=True):
     """The results of the last Job."""
 
     declared: Outcome
@@ -73,7 +73,7 @@ class DirectoryTrial:
     target: Target
     roles: Mapping[str, Data] = field(repr=False)
     probed: ProbeResult = PENDING
-    report: Report | None = None
+    report: TrialReport | None = None
     attempts: Attempts | None = None
 
     @property
@@ -97,11 +97,11 @@ class DirectoryTrial:
     def is_staged_in(self, secret: JsonObject) -> bool:
         return secret_data(secret, self.files) == self.files
 
-    def report_in(self, secret: JsonObject | None) -> Report | None:
+    def report_in(self, secret: JsonObject | None) -> TrialReport | None:
         if secret is None or not self.is_staged_in(secret):
             return None
         try:
-            return Report.model_validate_json(secret_bytes(secret, REPORT))
+            return TrialReport.model_validate_json(secret_bytes(secret, REPORT))
         except ValidationError:
             return None
 
