@@ -10,6 +10,8 @@ from collections.abc import Iterator, Sequence
 
 from moorage.app.plan.assignments import title_of
 from moorage.core.meta import JsonObject, key_of
+from moorage.keystone.backend.assignments import Project, assignments_of
+from moorage.keystone.types.backend import Spec
 from moorage.openstack.identity.access import Grant, scope_in
 from moorage.openstack.identity.errors import IdentityError
 
@@ -23,7 +25,7 @@ def undeclared_roles(cloud: Cloud, backends: Sequence[JsonObject]) -> Iterator[s
 
         key = key_of(backend)
         try:
-            found = list(_undeclared(cloud, backend["spec"]))
+            found = list(_undeclared(cloud, Spec.model_validate(backend["spec"])))
         except IdentityError as error:
             yield f"{key}: its groups may have roles that it does not declare, which cannot be read: {error}"
             continue
@@ -33,8 +35,8 @@ def undeclared_roles(cloud: Cloud, backends: Sequence[JsonObject]) -> Iterator[s
             yield f"{key}: to revoke every role of its groups that is not declared, set spec.roleOwnership: All"
 
 
-def _undeclared(cloud: Cloud, spec: JsonObject) -> Iterator[str]:
-    domains = [item["id"] for item in cloud.read("/domains", {"name": spec["domain"]["name"]})["domains"]]
+def _undeclared(cloud: Cloud, spec: Spec) -> Iterator[str]:
+    domains = [item["id"] for item in cloud.read("/domains", {"name": spec.domain.name})["domains"]]
     if not domains:
         return
 
@@ -48,13 +50,11 @@ def _undeclared(cloud: Cloud, spec: JsonObject) -> Iterator[str]:
         yield f"{title_of(item, cloud.by_id)} is not declared, and stays. To revoke it: {removal}"
 
 
-def _declared_names(spec: JsonObject) -> Iterator[tuple[str, ...]]:
-    for group in spec.get("groups") or ():
-        for item in (*(group.get("roleAssignments") or ()), *(group.get("extraRoleAssignments") or ())):
-            project = item.get("project") or {}
-            domain = "" if item.get("system") else (project or item).get("domainName") or spec["domain"]["name"]
-            heirs = "projects" if item.get("inherited") else ""
-            yield group["name"], item["role"], item.get("roleDomain") or "", project.get("name", ""), domain, heirs
+def _declared_names(spec: Spec) -> Iterator[tuple[str, ...]]:
+    for item in assignments_of(spec):
+        project = item.project or Project(item.domain or spec.domain.name, name="")
+        domain = "" if item.system else project.domain
+        yield item.group, item.role, item.role_domain, project.name, domain, "projects" if item.inherited else ""
 
 
 def _names(cloud: Cloud, item: JsonObject) -> tuple[str, ...]:
