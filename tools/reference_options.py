@@ -28,7 +28,7 @@ def page() -> Iterator[str]:
 
 def _ldap() -> Iterator[str]:
     reasons = dict.fromkeys(sorted(variant.OWNED), "is set by Moorage")
-    reasons |= {option.name: f"is set by {option.path}" for option in variant.OPTIONS}
+    reasons |= {option.name: f"is set by {option.path}" for option in variant.OPTIONS if option.reserved}
     reasons |= dict.fromkeys(sorted(WRITABLE), "conflicts with spec.ldap.readOnly, while that is true")
 
     yield "## KeystoneIdentityBackend\n"

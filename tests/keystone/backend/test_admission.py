@@ -15,7 +15,7 @@ from tests.keystone.plan import clouds
 
 from moorage.keystone.backend.admission import ADMISSION, default
 from moorage.keystone.backend.ldap.options import KNOWN, WRITABLE
-from moorage.keystone.backend.ldap.variant import OPTIONS, OWNED, denial
+from moorage.keystone.backend.ldap.variant import OPTIONS, OWNED, TypedOption, denial
 from moorage.keystone.backend.render import Fault, Projected, project
 from moorage.keystone.backend.sign_on.admission import check_provider_name
 from moorage.keystone.types.backend import KIND
@@ -66,7 +66,7 @@ def test_denylist_has_the_operator_and_typed_options() -> None:
     typed = """url suffix user password tls_cacertfile use_pool pool_size user_tree_dn user_filter user_objectclass
         user_id_attribute user_name_attribute user_mail_attribute group_tree_dn group_filter group_objectclass
         group_id_attribute group_name_attribute group_member_attribute driver domain_config_dir"""
-    assert set(typed.split()) | {option.name for option in OPTIONS} == OWNED
+    assert set(typed.split()) == OWNED, "a new field needs Option(..., reserved=False)"
     assert {f"{who}_allow_{what}" for who in ("user", "group") for what in ("create", "update", "delete")} == WRITABLE
 
 
@@ -83,6 +83,16 @@ def test_denied_option_is_refused_in_every_spelling(pair: tuple[str, str]) -> No
             spelling.lower() not in OWNED | WRITABLE and spelling.isascii() and spelling.replace("_", "a").isalnum()
         )
         assert bool(errors) != harmless, spelling
+
+
+def test_unreserved_option_is_refused_only_beside_its_field(monkeypatch: pytest.MonkeyPatch) -> None:
+    option = TypedOption(("users", "filter"), "spec.ldap.users.filter", "group_desc_attribute", reserved=False)
+    monkeypatch.setattr("moorage.keystone.backend.ldap.variant.OPTIONS", (*OPTIONS, option))
+    obj = with_field("extraOptions", {option.name: "cn"})
+    assert admit(obj)[1] == []
+
+    obj["spec"]["ldap"]["users"]["filter"] = "(cn=*)"
+    assert [error.path for error in admit(obj)[1]] == [option.path]
 
 
 LDAP_TEXTS = (

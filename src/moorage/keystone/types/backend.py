@@ -51,6 +51,8 @@ class Option(NamedTuple):
     """Marks a field that is rendered as this `[ldap]` option."""
 
     name: str
+    reserved: bool = True
+    """False if a release has accepted the option in `extraOptions`, where it must keep working."""
 
 
 class KeystoneRef(Model):

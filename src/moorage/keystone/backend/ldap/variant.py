@@ -37,6 +37,7 @@ class TypedOption(NamedTuple):
     attributes: tuple[str, ...]
     path: str
     name: str
+    reserved: bool
 
     def value(self, ldap: Ldap) -> str | None:
         """The option's value, None when the field is unset or empty."""
@@ -56,7 +57,7 @@ def _options(model: type[Model], attributes: tuple[str, ...], path: str) -> Iter
         where = f"{path}.{info.alias}"
         for mark in info.metadata:
             if isinstance(mark, Option):
-                yield TypedOption(attribute_path, where, mark.name)
+                yield TypedOption(attribute_path, where, mark.name, mark.reserved)
         if nested := _nested(info.annotation):
             yield from _options(nested, attribute_path, where)
 
@@ -69,7 +70,7 @@ def _nested(annotation: Any) -> type[Model] | None:
 OPTIONS: Final = tuple(_options(Ldap, (), "spec.ldap"))
 """The options rendered from fields that are annotated with `Option`."""
 
-OWNED: Final = frozenset(option.name for option in OPTIONS) | {
+OWNED: Final = frozenset(option.name for option in OPTIONS if option.reserved) | {
     "user",
     "password",
     "tls_cacertfile",
@@ -241,6 +242,9 @@ def check(spec: Spec) -> Iterator[Finding]:
         yield from control_characters(option.path, value)
         if value is not None and (why := value_warning(option.name, value)):
             yield f"{option.path}: {value!r} {why}"
+        if value is not None and not option.reserved and option.name in (spec.extra_options or {}):
+            yield invalid(option.path, value, f"spec.extraOptions sets {option.name} too: remove it there")
+
     yield from _check_url(spec.ldap.url)
     yield from fixed_keys(
         "spec.ldap.bindCredentialsSecretRef", spec.ldap.bind_credentials_secret_ref, "username", "password"
