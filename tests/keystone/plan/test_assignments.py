@@ -41,7 +41,10 @@ def reader(**token):
 
 
 def warnings(**spec):
-    backend = {"metadata": {"name": "corp", "namespace": "default"}, "spec": {"domain": {"name": "corp"}, **spec}}
+    backend = {
+        "metadata": {"name": "corp", "namespace": "default"},
+        "spec": {"keystoneRef": {"name": "cloud"}, "type": "LDAP", "domain": {"name": "corp"}, **spec},
+    }
     return list(undeclared_roles(reader(), [backend]))
 
 
