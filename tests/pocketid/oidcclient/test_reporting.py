@@ -84,6 +84,32 @@ async def test_unsupported_version_is_reported_on_the_instance(env: Harness, ver
     assert env.server_writes() == []
 
 
+async def test_client_is_not_working_while_its_server_is_unsupported(env: Harness) -> None:
+    supported = env.fake.version
+    await env.create()
+    await env.settle()
+
+    for version, expected in (("3.0.0", ("Unknown", "UnsupportedVersion")), (supported, ("Working", "ChecksPass"))):
+        env.fake.upgrade(version)
+        await env.reconcile_instance()
+        await env.settle()
+
+        for obj in (await env.stored(), await env.client.get(INSTANCE.resource, INSTANCE_KEY)):
+            health = obj["status"]["health"]
+            assert (health["verdict"], health["reason"]) == expected
+
+
+@pytest.mark.parametrize(("urls", "warnings"), [([], 1), (["https://app.example.org/callback"], 0)])
+async def test_new_client_without_a_callback_gets_one_warning(env: Harness, urls: list[str], warnings: int) -> None:
+    await env.create(callbackUrls=urls)
+    await env.settle()
+    await env.reconcile_once()
+
+    state, message = await env.ready_status()
+    assert state == "True/Reconciled"
+    assert message.count("spec.callbackUrls") == repr(env.events).count("NoCallbackURL") == warnings
+
+
 @pytest.mark.case("PIDX13")
 async def test_rejected_key_and_unreachable_server_have_different_reasons(env: Harness) -> None:
     await env.set_secret("pocketid-key", token="wrong")

@@ -17,6 +17,9 @@ def checks_of(state: InstanceState) -> tuple[Check, ...]:
     if probe is None:
         return _without_pod(state)
     if not isinstance(probe, ProbeFailure):
+        if not probe.is_supported:
+            message = f"Pocket-ID {probe.text} is not supported"
+            return (Check(_SERVER, Result.UNTESTABLE, "UnsupportedVersion", message, state.url),)
         return (Check(_SERVER, Result.PASSED, "ServerResponds", "Pocket-ID accepts the API key", state.url),)
     if probe.failure is not FailureKind.UNREACHABLE:
         return (Check(_SERVER, Result.FAILED, probe.failure.value, probe.message, state.url),)

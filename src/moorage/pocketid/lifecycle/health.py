@@ -18,10 +18,14 @@ def checks_of(binding: InstanceBinding, *, matches: bool) -> tuple[Check, ...]:
     if instance is None:
         return ()
 
+    command = f"moorage status PocketIDInstance {instance.key.name} -n {instance.key.namespace}"
     if instance.is_down:
-        command = f"moorage status PocketIDInstance {instance.key.name} -n {instance.key.namespace}"
         message = f"PocketIDInstance {instance.key} does not respond"
         return (Check(_NAME, Result.FAILED, "InstanceFailing", message, next_command=command),)
+    if instance.version and not instance.version.is_supported:
+        message = f"PocketIDInstance {instance.key} runs the unsupported version {instance.version.text}"
+        return (Check(_NAME, Result.UNTESTABLE, "UnsupportedVersion", message, next_command=command),)
+
     if matches:
         return _MATCHES
 

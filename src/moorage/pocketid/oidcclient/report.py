@@ -50,11 +50,12 @@ EVENTS: Final = (
     "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
     "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")),
     "UserGroupNotFound", "UnsupportedVersion", "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps",
-    "AdoptionBlocked", "OpeningHeldBack",
+    "AdoptionBlocked", "OpeningHeldBack", "NoCallbackURL",
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
 
+_NO_CALLBACK: Final = "no browser can log in until spec.callbackUrls names the application's callback URL"
 _IDENTITY_FIELDS: Final = (
     "clientID", "clientSecret", "clientSecretSourceVersion", "secrets", "name", "callbackUrls", "logoutCallbackUrls",
     "unproven",
@@ -83,7 +84,14 @@ def _ready(state: ClientState, outcome: Outcome) -> Condition:
     if isinstance(outcome, Waiting | Stalled | Failed):
         return conditions.false(READY, outcome.reason, outcome.message)
     claimed = f"; PocketIDOIDCClient {state.conflict} claims the same client and is held back" if state.conflict else ""
-    return conditions.true(READY, "Reconciled", f"Pocket-ID has the client as declared{claimed}")
+    unusable = f", but {_NO_CALLBACK}" if _lacks_callback(state) else ""
+    return conditions.true(READY, "Reconciled", f"Pocket-ID has the client as declared{unusable}{claimed}")
+
+
+def _lacks_callback(state: ClientState) -> bool:
+    """Pocket-ID does not learn a callback URL at the first login. A client for machines or devices needs none."""
+    found = state.found
+    return found is not None and found.whole and not found.raw.get("callbackURLs")
 
 
 def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
@@ -95,6 +103,8 @@ def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
         events.append(Event("Warning", "ClientLost", message))
     if found is not None and adopts(state) and not weakened_settings(state):
         events.append(Event("Normal", "ClientAdopted", f"adopted client {found.name!r} (id {found.id})"))
+    if state.created and _lacks_callback(state):
+        events.append(Event("Warning", "NoCallbackURL", _NO_CALLBACK))
     if state.conflict and not state.held_back:
         message = f"PocketIDOIDCClient {state.conflict} claims the same client and is held back"
         events.append(Event("Warning", "Conflict", message))
