@@ -17,6 +17,7 @@ from pathlib import Path
 from moorage.core.errors import ExternalError
 from moorage.demo.servers.ports import holds
 
+_LONGEST_PAUSE = 0.25
 TICK = 0.03
 
 
@@ -46,10 +47,14 @@ class Process:
 
     def wait_until(self, ready: Callable[[], bool], *, limit: float = 60.0) -> None:
         """Poll until the check passes. Raises NotReady if the process exits or the limit (seconds) is reached."""
-        deadline = time.monotonic() + limit
+        started = time.monotonic()
+        deadline = started + limit
+
         while not ready():
+            # A check can cost as much CPU as a tick lasts, which a slow server needs for its start.
+            pause = min(TICK + (time.monotonic() - started) / 10, _LONGEST_PAUSE)
             try:
-                code = self.child.wait(timeout=TICK)
+                code = self.child.wait(timeout=pause)
             except subprocess.TimeoutExpired:
                 if time.monotonic() < deadline:
                     continue
