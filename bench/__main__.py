@@ -28,7 +28,7 @@ BENCHMARKS = {
     "store": "durable creates, writes per sync, watchers, start-up time",
     "memory": "resident memory, idle and with 20,000 objects",
     "admission": "reviews per second over TLS",
-    "startup": "moorage --help and moorage lint",
+    "startup": "moorage --help, lint, status and get",
     "lint": "CPU of moorage lint for 10,000 documents in one namespace, against 1,000",
     "cinder_audit": "requests, CPU and memory of moorage cinder audit with 100,000 volumes, against 10,000",
     "audit": "requests, CPU and memory of moorage keystone audit with 10,000 role assignments, against 1,000",

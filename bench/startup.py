@@ -1,6 +1,7 @@
 """Wall time of `moorage --help` and of `moorage lint` on one file, and CPU time of linting the 44-file corpus.
 
-Each is measured as a user would run it: a whole process, with warm file caches.
+Each is measured as a user would run it: a whole process, with warm file caches. `status`, `get` and `lint` are
+also compared with release 0.5.0, the first two on an empty machine.
 """
 
 from __future__ import annotations
@@ -14,11 +15,13 @@ from pathlib import Path
 
 from tests.conformance.corpus import corpus
 
-from bench import subprocesses
+from bench import commits, subprocesses
 from bench.plan import Plan
-from bench.table import Row, spread
+from bench.table import Row, paired, spread
 
 CORPUS_GOAL = 1000
+BASELINE = "3939256"
+RELEASE_GOAL = 0.5
 FILE = Path(__file__).parents[1] / "examples" / "keystone-ldap" / "30-backend.yaml"
 BARE = (sys.executable, "-c", "pass")
 COMMANDS = {
@@ -53,7 +56,30 @@ def measure(plan: Plan) -> list[Row]:
                 raw,
             )
         )
-    return [*rows, _corpus_row(plan, environment)]
+    return [*rows, _corpus_row(plan, environment), *_release_rows(plan, environment)]
+
+
+def _release_rows(plan: Plan, environment: dict[str, str]) -> list[Row]:
+    release = commits.extract(BASELINE, plan.folder / "release")
+    sides = [environment, environment | {"PYTHONPATH": commits.using(release)["PYTHONPATH"]}]
+    moorage = (sys.executable, "-m", "moorage.cli")
+    data = plan.folder / "machine"
+    target = f"--kubeconfig={data / 'kubeconfig'}"
+    rows = []
+
+    timed((*moorage, "up", "--detach", f"--data={data}"), environment)
+    try:
+        for words in (("status", target), ("get", "keystones", "-o", "json", target), ("lint", str(FILE.parent))):
+            # The first pair writes bytecode.
+            _, *pairs = [[timed((*moorage, *words), side)[1] for side in sides] for _ in range(plan.repetitions + 1)]
+            ratio = paired(*zip(*pairs, strict=True))
+            label = f"moorage {words[0]} against 0.5.0, CPU"
+            rows.append(
+                Row(label, *ratio.sides("ms"), str(ratio), f"<= {RELEASE_GOAL} x", ratio.median <= RELEASE_GOAL)
+            )
+    finally:
+        timed((*moorage, "down", f"--data={data}"), environment)
+    return rows
 
 
 def _corpus_row(plan: Plan, environment: dict[str, str]) -> Row:

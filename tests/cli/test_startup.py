@@ -42,7 +42,7 @@ def _loaded(*arguments: str) -> set[str]:
     return set(json.loads(done.stdout.splitlines()[-1]))
 
 
-@pytest.mark.parametrize("file", ["20-keystone.yaml", "30-backend.yaml", "../delegation/heat.yaml"])
+@pytest.mark.parametrize("file", ["10-secrets.yaml", "20-keystone.yaml", "30-backend.yaml", "../delegation/heat.yaml"])
 def test_lint_imports_no_network_or_cryptography_library(file: str) -> None:
     assert not _loaded("lint", str(EXAMPLES / file)).intersection(HEAVY)
 
@@ -55,6 +55,11 @@ def test_lint_imports_only_the_kinds_in_the_files() -> None:
 
 def test_lint_imports_the_cel_type_checker_only_when_needed() -> None:
     assert "moorage.schema.cel.typecheck" not in _loaded("lint", str(EXAMPLES / "30-backend.yaml"))
+
+
+@pytest.mark.parametrize("command", ["status", "status idbackend", "get all"])
+def test_reading_commands_import_no_model(served, command: str) -> None:
+    assert "pydantic" not in _loaded(*command.split(), "--kubeconfig", str(served.kubeconfig))
 
 
 def test_help_imports_no_resource_types() -> None:

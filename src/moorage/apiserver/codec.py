@@ -10,7 +10,6 @@ from typing import Any, Literal
 
 from moorage.apiserver import protobuf
 from moorage.apiserver.errors import bad_request, no_such_form, not_acceptable, unsupported_media_type
-from moorage.apiserver.storage.watch_cache import encode
 from moorage.core.meta import JsonObject
 
 MEDIA_TYPES = ("application/json", "application/yaml", "application/vnd.kubernetes.protobuf")
@@ -190,6 +189,8 @@ class Form:
     listed: bool = False
 
     def encode(self, value: JsonObject) -> bytes:
+        from moorage.apiserver.storage.watch_cache import encode  # `moorage lint` must not load the store
+
         if self.media == "application/yaml":
             import yaml
 

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
+from moorage.app.kind_names import KIND_NAMES
 from moorage.app.machine import DEFAULT_DATA
 from moorage.core import names
 from moorage.core.errors import InputError
@@ -91,21 +92,23 @@ def _export_hint(target: Target) -> str:
 
 
 def kind_named(name: str) -> Kind[Any]:
-    """Find a Moorage kind by any name that kubectl accepts, or raise InputError."""
-    from moorage.app.systems import KINDS
+    """Like `moorage_resource_named`, but load the kind's model."""
+    from moorage.app.systems import SYSTEMS
 
-    lowered = name.lower()
-    for kind in KINDS:
-        if lowered in {kind.kind.lower(), kind.plural, *kind.short_names, *_qualified(kind)}:
-            return kind
-    known = ", ".join(kind.kind for kind in KINDS)
-    raise InputError(name, "not a Moorage kind", f"Use one of {known}")
+    kind = moorage_resource_named(name).kind
+    return next(system.kind_constant(kind, "KIND") for system in SYSTEMS if kind in system.folders)
+
+
+def moorage_resource_named(name: str) -> ResourceType:
+    """Find a Moorage kind by any name that kubectl accepts, or raise InputError."""
+    for resource, short_names in KIND_NAMES.items():
+        if name.lower() in {resource.kind.lower(), resource.plural, *short_names, *_qualified(resource)}:
+            return resource
+    raise InputError(name, "not a Moorage kind", f"Use one of {', '.join(moorage_kinds())}")
 
 
 def moorage_kinds() -> tuple[str, ...]:
-    from moorage.app.systems import KINDS
-
-    return tuple(kind.kind for kind in KINDS)
+    return tuple(resource.kind for resource in KIND_NAMES)
 
 
 def built_in_resources() -> dict[str, ResourceType]:
@@ -132,7 +135,7 @@ def resource_named(name: str) -> ResourceType:
         if name.lower() in (short, resource.kind.lower(), resource.plural):
             return resource
     try:
-        return kind_named(name).resource
+        return moorage_resource_named(name)
     except InputError as error:
         others = ", ".join(resource.kind for resource in built_in.values())
         raise InputError(name, "unknown kind", f"{error.fix}, {others}") from None
@@ -151,7 +154,7 @@ def label_of(kind: str, name: str) -> str:
     return f"{kind.lower()}/{name}"
 
 
-def _qualified(kind: Kind[Any]) -> tuple[str, ...]:
+def _qualified(kind: ResourceType) -> tuple[str, ...]:
     return f"{kind.plural}.{kind.group}", f"{kind.plural}.{kind.version}.{kind.group}"
 
 

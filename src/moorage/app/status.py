@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorage.app.kind_names import KIND_NAMES
 from moorage.core import conditions
 from moorage.core.edits import HeldChange, held_change_of
 from moorage.core.errors import InputError
@@ -191,18 +192,17 @@ async def states(client: Client, namespace: str) -> list[State]:
     Raises:
         Forbidden: nothing was found and at least one kind may not be listed.
     """
-    from moorage.app.systems import KINDS
     from moorage.kube.errors import Forbidden, NotFound
 
     found: list[State] = []
     hidden: dict[str, Forbidden] = {}
-    for kind in KINDS:
+    for resource in KIND_NAMES:
         try:
-            listing = await client.list(kind.resource, namespace)
+            listing = await client.list(resource, namespace)
         except NotFound:
             continue
         except Forbidden as error:
-            hidden[kind.kind] = error
+            hidden[resource.kind] = error
             continue
         found += [state_of(item) for item in listing.items]
     if hidden and not found:

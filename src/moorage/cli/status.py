@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import kind_named, moorage_kinds, with_client
+from moorage.app.cluster import moorage_kinds, moorage_resource_named, with_client
 from moorage.app.selection import Selection, read
 from moorage.app.status import State, explanation, idle_since, nothing_declared, state_of, states
 from moorage.cli.options import (
@@ -44,7 +44,7 @@ def command(selection: Selection, watch: bool, output: str) -> None:
 
     if selection.target.everywhere and (selection.name is not None or selection.manifests):
         raise click.UsageError("-A shows whole kinds, so give no name and no -f")
-    kind = kind_named(selection.kind).kind if selection.kind else ""
+    kind = moorage_resource_named(selection.kind).kind if selection.kind else ""
 
     target = selection.target
     is_whole_machine = not target.namespace and machine_of(target.kubeconfig, target.context) is not None

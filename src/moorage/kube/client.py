@@ -11,18 +11,20 @@ from contextlib import aclosing
 from dataclasses import dataclass
 from enum import Enum
 from types import TracebackType
-from typing import Any, Generic, Self, TypeAlias, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeAlias, TypeVar, cast, overload
 
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
-from moorage.schema.kind import Kind
-from moorage.schema.model import Resource
 
 from .config import Connection
 from .errors import ConnectionFailed, Forbidden, ServerError, TooManyRequests, Unauthorized
 from .transport import UNFENCED, Fence, Limits, Request, Transport
 from .watch import Scope, WatchEvent, WatchTiming, scope, stream, text_lines
 
-R = TypeVar("R", bound=Resource)
+if TYPE_CHECKING:
+    from moorage.schema.kind import Kind
+    from moorage.schema.model import Resource
+
+R = TypeVar("R", bound="Resource")
 T = TypeVar("T")
 
 JsonArray: TypeAlias = list[Any]
