@@ -119,7 +119,7 @@ def test_plan_names_the_commands_that_preview_a_backend(moorage):
     done = moorage("plan", "-", given=yaml.safe_dump(RBD))
 
     assert done.returncode == 2
-    assert "not CinderBackend. Use `moorage diff`" in done.stderr
+    assert "not CinderBackend\nUse `moorage diff`" in done.stderr
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from contextlib import aclosing
 from unittest.mock import Mock
 
 import pytest
+from tests.cli.runner import run_moorage
 from tests.node.conftest import pod
 
 from moorage.app.machine.data_lock import lock_data
@@ -53,6 +54,49 @@ def test_start_returns_a_ready_machine_and_can_be_repeated(data, moorage):
     assert moorage("down", "--data", data).stdout == f"stopped {data}\n"
     assert moorage("up", "--detach", "--data", data).returncode == 0
     assert process_in(data, State.READY) not in (None, pid)
+
+
+def test_running_machine_names_the_options_that_it_ignores(data, moorage):
+    start = ("up", "--detach", "--data", data)
+    assert moorage(*start, "--history=1m").returncode == 0
+    assert moorage(*start, "--history=1m", "--no-publish").stderr == "already running\n"
+
+    for option in ("--history=2m", "--forget=history", "--exact"):
+        done = moorage(*start, option)
+        assert done.returncode == 0
+        assert done.stderr.startswith("warning: the machine is already running, so --history did not change\n")
+
+
+def test_default_machine_is_used_only_without_any_kubeconfig(tmp_path):
+    home = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}
+    home |= {f"XDG_{name}_HOME": str(tmp_path / name) for name in ("CACHE", "CONFIG", "DATA", "STATE")}
+
+    def run(*arguments, **variables):
+        return run_moorage(arguments, tmp_path, env=home | variables)
+
+    assert run("up", "--detach").returncode == 0
+    try:
+        assert "nothing is declared here" in run("status").stdout
+
+        refused = [
+            run("status", KUBECONFIG="missing"),
+            run("status", KUBECONFIG=""),
+            run("status", KUBERNETES_SERVICE_HOST="127.0.0.1"),
+            run("status", "--kubeconfig=missing"),
+            run("status", "--context=moorage"),
+            run("run"),
+        ]
+
+        usual = tmp_path / ".kube/config"
+        usual.parent.mkdir()
+        usual.symlink_to("unmounted")
+        refused.append(run("status"))
+        usual.unlink()
+    finally:
+        run("down")
+
+    for done in (*refused, run("status")):
+        assert "kubeconfig not found" in done.stderr, done.args
 
 
 def test_concurrent_starts_both_succeed(data):

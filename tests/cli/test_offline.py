@@ -86,7 +86,7 @@ def test_unreadable_input_exits_2_with_file_line_and_column(moorage: Run, tmp_pa
     done = moorage("lint", "bad.yaml")
     assert done.returncode == 2
     assert done.stderr.startswith("error: bad.yaml:1:5: ")
-    assert done.stderr.count("\n") == 1
+    assert done.stderr.count("\n") == 2
 
 
 @pytest.mark.case("P2")
@@ -145,13 +145,13 @@ def test_every_command_has_help_with_an_example(moorage: Run) -> None:
         assert "Example:" in text, name
 
 
-def test_usage_errors_exit_2_with_one_line(moorage: Run) -> None:
+def test_usage_errors_exit_2_with_a_hint(moorage: Run) -> None:
     reported = {
-        ("lint", "--nonsense"): "error: moorage lint: no such option '--nonsense'. `moorage lint --help` shows its usage\n",
-        ("lint", "--outptu"): "error: moorage lint: no such option '--outptu'. Did you mean '--output'? `moorage lint --help` shows its usage\n",
-        ("nonsense",): "error: moorage: no such command 'nonsense'. `moorage --help` shows its usage\n",
-        ("wait", "Keystone"): "error: moorage wait: missing argument 'NAME'. `moorage wait --help` shows its usage\n",
-        ("lint", "x", "-o", "xml"): "error: moorage lint: invalid value for '--output' / '-o': 'xml' is not one of 'text', 'json'. `moorage lint --help` shows its usage\n",
+        ("lint", "--nonsense"): "error: moorage lint: no such option '--nonsense'\n`moorage lint --help` shows its usage\n",
+        ("lint", "--outptu"): "error: moorage lint: no such option '--outptu'. Did you mean '--output'?\n`moorage lint --help` shows its usage\n",
+        ("nonsense",): "error: moorage: no such command 'nonsense'\n`moorage --help` shows its usage\n",
+        ("wait", "Keystone"): "error: moorage wait: missing argument 'NAME'\n`moorage wait --help` shows its usage\n",
+        ("lint", "x", "-o", "xml"): "error: moorage lint: invalid value for '--output' / '-o': 'xml' is not one of 'text', 'json'\n`moorage lint --help` shows its usage\n",
     }  # fmt: skip
     for args, expected in reported.items():
         done = moorage(*args)
@@ -163,7 +163,7 @@ def test_wait_refuses_an_unknown_condition_immediately(moorage: Run) -> None:
     """No server is contacted, and case is ignored as in kubectl."""
     done = moorage("wait", "Keystone", "x", "--for", "Banana", "--kubeconfig", "none.yaml")
     assert done.returncode == 2
-    assert "error: --for Banana: a Keystone has no such condition. It has BootstrapReady, " in done.stderr
+    assert "error: --for Banana: a Keystone has no such condition\nIt has BootstrapReady, " in done.stderr
     done = moorage(
         "wait", "keystones.keystone.openstack.c5c3.io", "x", "--for", "databaseready", "--kubeconfig", "none.yaml"
     )
@@ -186,7 +186,7 @@ def test_unreachable_server_exits_3_and_is_named(moorage: Run, tmp_path) -> None
     }
     (tmp_path / "kc").write_text(yaml.safe_dump(config))
     done = moorage("status", "--kubeconfig", "kc")
-    assert (done.returncode, done.stderr.count("\n")) == (3, 1)
+    assert (done.returncode, done.stderr.count("\n")) == (3, 2)
     assert "127.0.0.1" in done.stderr
 
 

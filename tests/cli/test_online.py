@@ -72,7 +72,7 @@ def test_status_distinguishes_an_empty_namespace_from_a_missing_one(moorage: Run
     )
     done = moorage("status", "-n", "nope", "--kubeconfig", served.kubeconfig)
     assert done.returncode == 2
-    assert "error: namespace nope: does not exist." in done.stderr
+    assert "error: namespace nope: does not exist\n" in done.stderr
 
 
 def test_tree_shows_conditions_and_events(moorage: Run, served: Embedded) -> None:
@@ -84,7 +84,7 @@ def test_tree_shows_conditions_and_events(moorage: Run, served: Embedded) -> Non
     assert "Warning  AdminSecretUnavailable" in text.stdout
     gone = moorage("tree", "Keystone", "none", "-n", "openstack", "--kubeconfig", served.kubeconfig)
     assert gone.returncode == 1
-    assert "Keystone openstack/none: does not exist. Name another namespace with -n" in gone.stderr
+    assert "Keystone openstack/none: does not exist\nName another namespace with -n" in gone.stderr
 
 
 @pytest.mark.parametrize(
@@ -190,5 +190,5 @@ def test_support_bundle_refuses_a_missing_output_folder(moorage: Run, served: Em
     done = moorage("support-bundle", "--out", "nowhere/b.tar.gz", "--kubeconfig", served.kubeconfig)
     assert (done.returncode, done.stderr) == (
         2,
-        "error: nowhere: is not a folder. Name a file in one that exists with --out\n",
+        "error: nowhere: is not a folder\nName a file in one that exists with --out\n",
     )

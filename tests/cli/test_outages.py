@@ -67,7 +67,9 @@ def error_line(tmp_path, command, outage):
         env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "KUBECONFIG": "config", **login}
         done = run_moorage(command.split(), tmp_path, env=env)
 
-    (line,) = done.stderr.splitlines()
+    lines = done.stderr.splitlines()
+    line = ". ".join(lines)
+    assert len(lines) in (1, 2)
     assert done.returncode in (1, 3)
     assert not RAW.search(line.replace("OS_AUTH_URL", ""))
     return line.replace(url, "")

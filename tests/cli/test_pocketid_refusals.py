@@ -92,7 +92,7 @@ def instance(name: str, url: str, **labels: str) -> JsonObject:
 def test_missing_or_ambiguous_instance_is_explained(moorage: Run, served: Embedded, fake: tuple[Fake, str]) -> None:
     where = ("--kubeconfig", served.kubeconfig)
     code, line = exit_code_and_error(moorage, "orphans", *where)
-    assert (code, line) == (3, "error: PocketIDInstance: the server does not serve this kind. Apply `moorage crds`")
+    assert (code, line) == (3, "error: PocketIDInstance: the server does not serve this kind\nApply `moorage crds`")
 
     async def put(*objects: JsonObject) -> None:
         async with Client(load_kubeconfig(served.kubeconfig)) as client:
@@ -114,7 +114,7 @@ def test_missing_or_ambiguous_instance_is_explained(moorage: Run, served: Embedd
     asyncio.run(put(instance("one", fake[1], env="prod")))
     code, line = exit_code_and_error(moorage, "export", "--instance", "two", *where)
     assert (code, line) == (
-        2, "error: PocketIDInstance two: does not exist in any namespace. There are: default/one",
+        2, "error: PocketIDInstance two: does not exist in any namespace\nThere are: default/one",
     )  # fmt: skip
     code, line = exit_code_and_error(moorage, "export", *where)
     assert (code, line.startswith("error: PocketIDInstance default/one: Secret default/key has no API key")) == (
@@ -124,11 +124,11 @@ def test_missing_or_ambiguous_instance_is_explained(moorage: Run, served: Embedd
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "key", "namespace": "default"}}
     asyncio.run(put({**secret, "stringData": {"token": API_KEY}}, instance("two", fake[1], env="prod")))
     code, line = exit_code_and_error(moorage, "export", *where)
-    assert (code, line.endswith("default/one, default/two. Choose with --instance and -n")) == (2, True), line
+    assert (code, line.endswith("default/one, default/two\nChoose with --instance and -n")) == (2, True), line
     code, line = exit_code_and_error(moorage, "export", "--instance", "one", *where)
     assert (
         code,
-        line.endswith("no label selects it alone, so no manifest could name it. Give it a unique label"),
+        line.endswith("no label selects it alone, so no manifest could name it\nGive it a unique label"),
     ) == (2, True)
     asyncio.run(put(instance("two", fake[1], env="test")))
     done = moorage("pocketid", "export", "--instance", "one", *where)

@@ -20,7 +20,7 @@ from tests.cli.harness import condition, declare
 from tests.cli.runner import run_moorage
 
 from moorage.app.status import state_of, with_rollout_condition
-from moorage.core.edits import FORCE_ROLLOUT, Edit, held_message, revision_of
+from moorage.core.edits import FORCE_ROLLOUT, Edit, revision_of
 from moorage.core.pause import PAUSE, PAUSED
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT
@@ -34,6 +34,7 @@ BACKEND = "KeystoneIdentityBackend/planetexpress"
 HERE = ("-n", "openstack")
 READY = [condition("Ready", "True", "AllReady")]
 EDITS = [Edit("spec.ldap.users.idAttribute", "uid", f"{FORCE_ROLLOUT}=true", "users get new IDs")]
+HELD_BY_0_4 = f"{EDITS[0]}. Revert the change, or force it with the annotation {FORCE_ROLLOUT}={revision_of(EDITS)}"
 
 
 @pytest.fixture(scope="module")
@@ -233,7 +234,7 @@ def test_force_rollout_accepts_only_the_held_change(run, set_conditions):
     assert "no change is held back" in run("force-rollout", BACKEND, *HERE, code=1).stderr
     set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", "Secret bnid does not exist")])
     assert "bnid" in run("force-rollout", BACKEND, *HERE, code=1).stderr
-    set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", held_message("Keystone", EDITS))])
+    set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", HELD_BY_0_4)])
     assert EDITS[0].path in run("force-rollout", BACKEND, *HERE, "--dry-run").stdout
     run("force-rollout", BACKEND, *HERE, "--revision", "ids-00000000", code=1)
     run("patch", BACKEND, *HERE, "--status", "-p", '{"status": {"observedGeneration": 0}}')

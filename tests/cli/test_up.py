@@ -29,7 +29,7 @@ def test_second_machine_on_the_same_data_exits_3(tmp_path: Path, moorage: Run) -
     with up(tmp_path / "data"):
         done = moorage("up", "--data", tmp_path / "data")
     assert done.returncode == 3
-    assert "another `moorage up` runs on this data. Use it: kubeconfig" in done.stderr
+    assert "another `moorage up` runs on this data\nUse it: kubeconfig" in done.stderr
 
 
 def test_port_in_use_exits_3(tmp_path: Path, moorage: Run) -> None:
@@ -41,9 +41,7 @@ def test_port_in_use_exits_3(tmp_path: Path, moorage: Run) -> None:
     assert done.returncode == 3
     assert "Traceback" not in done.stderr
     # A host that cannot run pods gets a warning first.
-    assert (
-        done.stderr.splitlines()[-1] == f"error: port {port}: is taken by another process. Choose another with --port"
-    )
+    assert done.stderr.endswith(f"error: port {port}: is taken by another process\nChoose another with --port\n")
 
 
 @pytest.mark.parametrize(

@@ -30,6 +30,8 @@ def backend(cause, **metadata):
         ([backend("UnsafeEdit", annotations={FORCE_ROLLOUT: "ids-1"})], "Ready", False),
         ([backend("UnsafeEdit"), backend("UnsafeEdit", generation=2)], "Ready", False),
         ([backend("UnsafeEdit")], "DomainReady", False),
+        ([backend("UnsafeEdit", annotations={FORCE_ROLLOUT: "true"})], "Ready", False),
+        ([backend("UnsafeEdit", annotations={FORCE_ROLLOUT: "true"}) | {"kind": "Keystone"}], "Ready", True),
         ([backend("DirectoryRejects")], "Ready", False),
     ],
 )

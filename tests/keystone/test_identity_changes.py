@@ -1,7 +1,5 @@
 """Both controllers hold back an edit that changes IDs. Every reconcile starts without memory, as after a restart."""
 
-import re
-
 import pytest
 from tests.keystone.backend.harness import BACKENDS, KEY, RULES, conditions, harness
 from tests.keystone.backend.waiting import settle
@@ -44,10 +42,6 @@ async def projected(env):
 
 async def annotate(env, value):
     await env.client.patch(BACKENDS, KEY, {"metadata": {"annotations": {FORCE_ROLLOUT: value}}})
-
-
-def revision_in(text):
-    return re.search(rf"{FORCE_ROLLOUT}=([\w-]+)", str(text))[1]
 
 
 async def force(env):
@@ -273,10 +267,10 @@ def test_another_id_generator_is_held_until_forced():
     extra, running = {"identity_mapping": {"generator": "other"}}, rendered({})
     with pytest.raises(ConfigFault) as held:
         rendered(extra, running)
-    forced = rendered(extra, running, annotations={FORCE_ROLLOUT: revision_in(held.value)})
+    forced = rendered(extra, running, annotations={FORCE_ROLLOUT: held.value.held.revision})
     assert rendered(extra, forced) == forced
     with pytest.raises(ConfigFault):
-        rendered({}, forced, annotations={FORCE_ROLLOUT: revision_in(held.value)})
+        rendered({}, forced, annotations={FORCE_ROLLOUT: held.value.held.revision})
 
 
 def test_an_unreadable_option_is_held_unless_it_already_runs():

@@ -45,14 +45,15 @@ class Target:
 
 
 def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> T:
-    """Run `work(client, namespace)` against the server that kubectl would use."""
+    """Run `work(client, namespace)` against the server that kubectl would use, or else the default machine."""
     import asyncio
 
+    from moorage.app.machine.lookup import choose_kubeconfig
     from moorage.kube.client import Client
     from moorage.kube.config import load_kubeconfig
     from moorage.kube.errors import ConnectionFailed
 
-    connection = load_kubeconfig(target.kubeconfig, target.context)
+    connection = load_kubeconfig(choose_kubeconfig(target.kubeconfig, target.context), target.context)
     namespace = "" if target.everywhere else target.namespace or connection.namespace
 
     async def session() -> T:

@@ -125,14 +125,15 @@ class Deletion:
 
     async def _until_gone(self, resource: ResourceType, key: Key, uid: str, deadline: float) -> None:
         label = label_of(resource.kind, key.name)
-        waits_for = ""
+        shown = waits_for = ""
         try:
             async with asyncio.timeout_at(deadline), aclosing(until(self.client, resource, key)) as changes:
                 async for obj in changes:
                     if obj is None or obj["metadata"]["uid"] != uid:
                         return
-                    if (now := _waits_for(obj)) != waits_for:
-                        waits_for = now
+                    waits_for = _waits_for(obj, in_detail=True)
+                    if (now := _waits_for(obj)) != shown:
+                        shown = now
                         self.progress(label, now)
         except TimeoutError:
             raise RefusedError(
@@ -142,9 +143,12 @@ class Deletion:
             ) from None
 
 
-def _waits_for(obj: JsonObject) -> str:
+def _waits_for(obj: JsonObject, *, in_detail: bool = False) -> str:
     if obj["kind"] == NAMESPACES.kind:
         return "waiting for its contents to be deleted"
+
     finalizers = ", ".join(obj["metadata"].get("finalizers") or ())
     waiting = f"waiting for {finalizers}" if finalizers else "waiting for it to stop"
-    return f"{waiting}: {state_of(obj).message}" if any(obj["kind"] in kinds for kinds in _OURS) else waiting
+    if not any(obj["kind"] in kinds for kinds in _OURS):
+        return waiting
+    return f"{waiting if in_detail else 'waiting for its cleanup'}: {state_of(obj).message}"

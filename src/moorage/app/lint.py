@@ -32,6 +32,7 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
     result = lint_manifests(given, [item.object for item in stored])
 
     findings = list(result.findings)
+    notes += _curly_quotes(given)
     kept = {(item.kind, item.key) for item in given}
     for item in stored:
         if (item.kind, item.key) in kept:
@@ -42,6 +43,16 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
             notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
 
     return result._replace(findings=tuple(findings), notes=tuple(notes))
+
+
+def _curly_quotes(given: Sequence[Manifest]) -> Iterator[Note]:
+    """The quotes may be meant, so they must not fail --strict."""
+    for item in given:
+        values = item.object.get("stringData")
+        for key, value in values.items() if isinstance(values, dict) else ():
+            if isinstance(value, str) and value.startswith(tuple("\u2018\u2019\u201c\u201d\u201e")):
+                why = "curly quotes become part of the value; use straight ones"
+                yield Note(item.file, f"{item.kind} {item.key.name}: stringData[{key}]: {why}")
 
 
 def _read_old(paths: Sequence[str], notes: list[Note]) -> list[Manifest]:

@@ -10,7 +10,7 @@ import click
 
 from moorage.app.kind_names import KIND_NAMES
 from moorage.core import conditions
-from moorage.core.edits import HeldChange, held_change_of
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange, held_change_of
 from moorage.core.errors import InputError
 from moorage.core.health import Health, health_of
 from moorage.core.meta import JsonObject, key_of, status_of
@@ -41,6 +41,11 @@ class State:
         """Whether the declared settings are in effect, and are not known to fail."""
         return self.ready and not self.health.is_failing
 
+    def advice(self, options: str = "") -> list[str]:
+        """Return the next steps for a held change. `options` tell a command where the resource is."""
+        command = f"moorage force-rollout {self.kind} {self.name} {options or f'-n {self.namespace}'}"
+        return self.held.advice(f"run `{command}`") if self.held else []
+
     def to_wire(self) -> JsonObject:
         return {
             "kind": self.kind,
@@ -59,7 +64,7 @@ class State:
 
 
 WAITING_FOR_KEYSTONE = "WaitingForKeystoneAPI"
-_PROBES = {"DirectoryReachable": "the directory probe fails", "ServiceUp": "the volume service is not up"}
+_PROBES = {"DirectoryReachable": "the directory's health check fails", "ServiceUp": "the volume service is not up"}
 """Conditions that show whether a backend works. They do not affect its readiness."""
 _INFORMATIONAL = {"Ready", "ExtraConfigHealthy", *_PROBES}
 _LEASE_TIMEOUT = timedelta(minutes=2)
@@ -71,6 +76,7 @@ def state_of(obj: JsonObject) -> State:
     status = status_of(obj)
     found = conditions.from_wire(status.get("conditions"))
     ready = conditions.find(found, "Ready")
+    held = held_change_of(obj)
     current = status.get("observedGeneration", 0) >= obj["metadata"].get("generation", 0)
     is_ready = bool(ready and ready.is_true and current)
 
@@ -91,6 +97,9 @@ def state_of(obj: JsonObject) -> State:
     elif ready and ready.is_true and not current:
         reason = "Reconciling"
         message = "the latest change has not been reconciled yet"
+    elif held and cause is ready and cause.reason == CHANGE_HELD_BACK:  # without Ready's advice
+        reason = cause.reason
+        message = held.message + pending_notice(ready)
     else:
         reason = cause.reason
         message = without_notice(cause.message) + pending_notice(ready)
@@ -110,7 +119,7 @@ def state_of(obj: JsonObject) -> State:
         stored,
         service,
         health_of(obj),
-        held_change_of(obj),
+        held,
         tuple(status.get("findings") or ()),
     )
 

@@ -81,8 +81,16 @@ _GROUPS = {
 COMMANDS = {name: entry for group in _GROUPS.values() for name, entry in group.items()}
 """The module and summary of each command. Summaries are repeated here so that `--help` imports no command."""
 COMPLETION_VARIABLE = "_MOORAGE_COMPLETE"
-_EQUIVALENTS = {"check": ["doctor --installation"], "describe": ["tree"]}
-"""Our commands for those that users know from flux and kubectl."""
+_EQUIVALENTS = {
+    "check": ["doctor --installation"],
+    "describe": ["tree"],
+    "events": ["get events", "tree"],
+    "start": ["up"],
+    "stop": ["down"],
+    "suspend": ["pause"],
+    "validate": ["lint"],
+}
+"""Our commands for those that users know from flux, kubectl and tofu."""
 _TARGET_OPTIONS = ("-n", "--namespace", "--kubeconfig", "--context")
 
 
@@ -208,7 +216,7 @@ _state = {"debug": False}
 
 
 def main() -> None:
-    """Run a command, and turn errors into one line and an exit code."""
+    """Run a command, and turn errors into a message and an exit code."""
     gc.set_threshold(20_000)  # start-up creates many long-lived objects; fewer collections save about 10%
     if sys.stderr is None:  # closed by the caller
         sys.stderr = open(os.devnull, "w")  # noqa: SIM115
@@ -248,25 +256,27 @@ def _discard_unwritable_output() -> None:
 
 
 def _explain(error: Exception) -> int:
+    from moorage.cli.output import print_error
     from moorage.core.errors import InputError, MoorageError, RefusedError
 
     if isinstance(error, click.ClickException):
         return _misused(error)
     if isinstance(error, OSError) and error.strerror:
-        at = f"{error.filename}: " if error.filename else "reading or writing failed: "
-        sys.stderr.write(f"error: {at}{error.strerror.lower()}\n")
+        print_error(str(error.filename or "reading or writing failed"), error.strerror.lower())
         return 3
     if not isinstance(error, MoorageError):
-        sys.stderr.write(f"error: {type(error).__name__}: {error}. Run it again with `moorage --debug` to see where\n")
+        print_error(type(error).__name__, str(error), "Run it again with `moorage --debug` to see where")
         return 3
-    sys.stderr.write(f"error: {error}\n")
+    print_error(error.what, error.why, error.fix)
     if isinstance(error, InputError):
         return 2
     return 1 if isinstance(error, RefusedError) or getattr(error, "status", 0) == 404 else 3
 
 
 def _misused(error: click.ClickException) -> int:
-    """Print a usage error on one line, or the help if there were no arguments."""
+    """Print a usage error, or the help if there were no arguments."""
+    from moorage.cli.output import print_error
+
     message = error.format_message()
     if isinstance(error, click.exceptions.NoArgsIsHelpError):
         sys.stderr.write(f"{message}\n")
@@ -274,6 +284,5 @@ def _misused(error: click.ClickException) -> int:
     context = getattr(error, "ctx", None)
     called = context.command_path if context is not None else "moorage"
     message = f"{message[:1].lower()}{message[1:]}".rstrip(".")
-    stop = "" if message.endswith(("?", "?)")) else "."
-    sys.stderr.write(f"error: {called}: {message}{stop} `{called} --help` shows its usage\n")
+    print_error(called, message, f"`{called} --help` shows its usage")
     return 2

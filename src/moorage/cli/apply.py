@@ -10,7 +10,7 @@ import click
 from moorage.app.cluster import Target, with_client
 from moorage.cli.manifest_input import filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
-from moorage.cli.output import print_note
+from moorage.cli.output import print_error, print_note
 from moorage.cli.state import StateOptions, change_cloud, current_option, prune_option, state_options
 from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
 from moorage.core.printable import printable
@@ -98,5 +98,5 @@ def command(
         with_client(target, work)
     except InvalidManifestsError as error:
         for problem in error.problems:
-            click.echo(printable(f"error: {problem}"), err=True)
+            print_error(printable(problem))
         raise

@@ -13,7 +13,7 @@ from moorage.cli.options import (
     namespace_option,
     output_option,
 )
-from moorage.cli.output import print_json, print_note
+from moorage.cli.output import print_error, print_json, print_note
 from moorage.core.printable import printable
 
 
@@ -53,7 +53,7 @@ def command(
             printable(f"{finding.kind} {finding.namespace}/{finding.name}: warning: {finding.message}"), err=True
         )
     for why in refused:
-        click.echo(printable(f"error: {why}"), err=True)
+        print_error(printable(why))
     if output is Output.json:
         warned = {"warnings": [finding._asdict() for finding in warnings]} if warnings else {}
         print_json({"changed": bool(lines), "diff": lines, "refused": refused} | warned)

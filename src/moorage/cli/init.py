@@ -151,6 +151,8 @@ def command(
 
     (path,) = create_files(out, {destination.file_name: text})
     click.echo(f"wrote {path}")
+    if out.suffix in (".yaml", ".yml"):
+        print_warning(f"--out names a folder, so {out} is one. For a single file, redirect the output instead")
     if discovery and parent.is_external and (warning := save_document(out, *discovery)):
         print_warning(warning)
 

@@ -60,10 +60,11 @@ def read_manifests(paths: Sequence[str], target: Target, *, allow_empty: bool = 
 
 
 def _default_namespace(target: Target) -> str:
+    from moorage.app.machine.lookup import choose_kubeconfig
     from moorage.kube.config import load_kubeconfig
 
     if target.namespace:
         return target.namespace
     if click.get_current_context().params.get("state"):
         return "default"
-    return load_kubeconfig(target.kubeconfig, target.context).namespace
+    return load_kubeconfig(choose_kubeconfig(target.kubeconfig, target.context), target.context).namespace

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import sys
 import textwrap
@@ -76,6 +77,35 @@ def print_wrapped(lead: str, text: str, *, indent: str, colour: str = "") -> Non
 def _coloured(text: str, colour: str) -> str:
     plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"
     return click.style(text, fg=colour) if colour and not plain else text
+
+
+def print_error(what: str, why: str = "", fix: str = "") -> None:
+    """Print the cause, and the fix below it. On a terminal, a long cause starts below its subject, and lines wrap."""
+    width = _error_width()
+    cause = f"error: {what}: {why}" if why else f"error: {what}"
+    if why and len(cause) > width:
+        cause = f"error: {what}:\n  {why}"
+
+    for line in (*cause.split("\n"), *fix.splitlines()):
+        sys.stderr.write(f"{_wrapped(line, width)}\n")
+
+
+def _error_width() -> int:
+    if not sys.stderr.isatty():
+        return sys.maxsize
+    return os.get_terminal_size(sys.stderr.fileno()).columns or 80
+
+
+def _wrapped(line: str, width: int) -> str:
+    """Keep each `command` on one line, so that it can be pasted."""
+    rows: list[str] = []
+    for word in re.findall(r"\s*(?:`[^`]*`|\S)+", line.rstrip()):
+        if rows and len(rows[-1]) + len(word) <= width:
+            rows[-1] += word
+        else:
+            rows.append(f"  {word.lstrip()}" if rows else word)
+
+    return "\n".join(rows)
 
 
 def print_note(text: str) -> None:

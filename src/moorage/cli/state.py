@@ -13,6 +13,7 @@ from click.core import ParameterSource
 from moorage.cli import completers
 from moorage.cli.confirmation import confirm
 from moorage.cli.options import allowed_networks_option
+from moorage.cli.output import print_error, print_warning
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
@@ -127,6 +128,9 @@ def _print(result: Result, out: Path | None) -> None:
 
     for line in lines:
         click.echo(printable(line))
-    for label, messages in (("warning", result.warnings), ("error", result.problems)):
-        for message in messages:
-            click.echo(printable(f"{label}: {message}"), err=True)
+    for message in result.warnings:
+        print_warning(message)
+    for message in result.problems:
+        print_error(printable(message))
+    for step in result.advice:
+        click.echo(printable(step), err=True)

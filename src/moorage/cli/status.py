@@ -159,10 +159,8 @@ def _next_steps(state: State) -> Iterator[str]:
     for finding in state.findings:
         yield f"{finding['id']}: {finding['fix']}"
 
-    if state.held and state.held.revision:
-        fields = ", ".join(state.held.fields) or "the change"
-        force = f"moorage force-rollout {state.kind} {state.name} -n {state.namespace}"
-        yield f"check {fields}; if the change is right, run `{force}`"
+    for step in state.advice():
+        yield step[0].lower() + step[1:]
 
 
 def _row(state: State) -> tuple[str, ...]:

@@ -124,7 +124,8 @@ def command(
         click.echo(unit(argv, getpass.getuser()), nl=False)
     elif detach:
         argv += ["--exact" if exact else "--no-exact", *as_arguments(given), *forgotten.values()]
-        if status := start_detached(folder, argv, lambda line: click.echo(line, err=True)):
+        desired = {name: given.get(name, []) for name in replaced}
+        if status := start_detached(folder, argv, partial(click.echo, err=True), desired):
             raise click.exceptions.Exit(status)
         click.echo(f"kubeconfig: {folder / 'kubeconfig'}")
     else:

@@ -98,6 +98,9 @@ def _timed_out(wait: Wait, timeout: str) -> RefusedError:
     fix = "`moorage status` and `moorage tree` show more"
     if wait.progress.last and (health := health_of(wait.progress.last)).is_failing:
         fix = f"Run `{health.next_command}`"
+    elif wait.progress.last and (advice := state_of(wait.progress.last).advice()):
+        fix = "\n".join(advice)
+
     message = wait.progress.message.removeprefix(f"{wait.named.key}: ").rstrip("?")
     return RefusedError(f"gave up after {timeout}: {wait.named}", message, fix)
 

@@ -13,6 +13,8 @@ FORCE_ROLLOUT: Final = "moorage.internal/force-rollout"
 CHANGE_HELD_BACK: Final = "ChangeHeldBack"
 ID_REVISION_PREFIX: Final = "ids-"
 _REVISION_SEPARATOR: Final = "_"
+_UNTESTED: Final = ("UnsafeEdit", "AdoptionDiffers", "TestInconclusive")
+"""Causes that do not come from a failed test."""
 
 
 class HeldChange(NamedTuple):
@@ -39,6 +41,15 @@ class HeldChange(NamedTuple):
     def each(self) -> tuple[HeldChange, ...]:
         return self.objections or (self,)
 
+    def advice(self, how_to_force: str) -> list[str]:
+        """Return the sentences that follow `message`. Only these mention forcing, so that it comes once and last."""
+        fields = [f"the Secret in {path}" if _names_secret(path) else path for path in self.fields]
+        steps = [f"Check {', '.join(fields)}"] if fields else []
+
+        if self.revision and not any(map(_is_mistake, self.each)):
+            steps.append(f"To roll out the change anyway, {how_to_force}")
+        return steps
+
     def to_wire(self) -> dict[str, Any]:
         wire = {
             "cause": self.cause,
@@ -49,6 +60,16 @@ class HeldChange(NamedTuple):
             "objections": [item.to_wire() for item in self.objections],
         }
         return {name: value for name, value in wire.items() if value}
+
+
+def _is_mistake(held: HeldChange) -> bool:
+    """Forcing a refused password or a misspelt group is possible, but would only lock users out."""
+    is_about_secrets = bool(held.fields) and all(map(_names_secret, held.fields))
+    return held.cause == "SuspectedTypo" or (is_about_secrets and held.cause not in _UNTESTED)
+
+
+def _names_secret(path: str) -> bool:
+    return path.lower().endswith("secretref")
 
 
 def combined(changes: Iterable[HeldChange | None]) -> HeldChange | None:
@@ -140,10 +161,7 @@ def held_warnings(
 
 def held_message(service: str, edits: Sequence[Edit]) -> str:
     """Build the condition message for edits that the controller holds back."""
-    return (
-        f"{service} keeps the previous configuration. {'. '.join(map(str, edits))}."
-        f" Revert the change, or force it with the annotation {FORCE_ROLLOUT}={revision_of(edits)}"
-    )
+    return f"{service} keeps the previous configuration. {'. '.join(map(str, edits))}. Revert the change"
 
 
 def held_edits(service: str, edits: Sequence[Edit]) -> HeldChange:

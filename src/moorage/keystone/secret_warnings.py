@@ -77,7 +77,7 @@ def _commands(backend: KeystoneIdentityBackend, secrets: Mapping[Key, JsonObject
         if is_command(content.decode(errors="replace")):
             yield (
                 f"{path}: key {key} of Secret {name} starts with exec:, which Apache would run as a command:"
-                " the backend is not served until it has another value"
+                " the backend is not rolled out until it has another value"
             )
 
 

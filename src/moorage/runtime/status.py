@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
+from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
 from moorage.core.gate import rejections_after
 from moorage.core.health import Health, health_of, health_status
 from moorage.core.meta import JsonObject, is_terminating, key_of, status_of
@@ -30,7 +32,7 @@ def desired_status(
     desired: Sequence[Condition] = report.conditions
     if not is_terminating(obj):  # deletion also increments the generation
         desired = conditions.for_generation(desired, generation)
-        desired = with_pending_notice(desired, before, edited=edited)
+        desired = with_pending_notice(_with_advice(desired, report.held), before, edited=edited)
 
     held = report.held.to_wire() if report.held else None
     rejections = rejections_after(stored.get("rejections", ()), report.held, is_ready=_is_ready(desired))
@@ -46,6 +48,16 @@ def desired_status(
     status["observedGeneration"] = generation
     status["conditions"] = [item.to_wire() for item in merged]
     return status
+
+
+def _with_advice(desired: Sequence[Condition], held: HeldChange | None) -> Sequence[Condition]:
+    """kubectl and GitOps tools show Ready. Our commands show its cause, and add their own advice."""
+    ready = conditions.find(desired, "Ready")
+    if not (held and ready and (ready.reason == CHANGE_HELD_BACK or conditions.first_cause(ready, desired))):
+        return desired
+
+    message = ". ".join((ready.message, *held.advice(f"set the annotation {FORCE_ROLLOUT}={held.revision}")))
+    return [replace(item, message=message) if item is ready else item for item in desired]
 
 
 def _health(obj: JsonObject, report: Report, *, changed: bool) -> JsonObject:

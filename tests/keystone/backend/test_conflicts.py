@@ -38,7 +38,7 @@ async def test_duplicate_issuer_is_reported_on_the_newer_backend(env: Harness) -
     obj, events = await reconcile_and_get(env)
     assert conditions(obj)["ConfigProjected"] == "False/WaitingForProjection"
     assert condition_message(obj, "ConfigProjected") == (
-        "backend corp-ldap takes priority and is served: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash are"
+        "backend corp-ldap takes priority and is in use: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash are"
         " ignored). Change this backend, or delete one of them"
     )
     assert condition_message(obj, "ConfigProjected") in [
@@ -64,7 +64,7 @@ async def test_skipped_backend_is_deleted_while_its_sibling_stays_mounted(env: H
     meta = {"name": "second", "namespace": NAMESPACE}
     await env.client.create(BACKENDS, {**{k: body[k] for k in ("apiVersion", "kind")}, "metadata": meta, "spec": spec})
     obj, events = await reconcile_and_get(env)
-    assert "backend corp-ldap takes priority and is served: spec.domain.name" in condition_message(
+    assert "backend corp-ldap takes priority and is in use: spec.domain.name" in condition_message(
         obj, "ConfigProjected"
     )
     assert "IdentityBackendSkipped" in [event.reason for event in events]

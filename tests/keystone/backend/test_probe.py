@@ -313,7 +313,7 @@ async def test_unexpected_probe_error_gives_unknown() -> None:
 
     found = await Probes(broken).lookup(DUMMY_TARGET, lambda: NOON)
     assert (found.status, found.reason) == ("Unknown", "ProbeNotPossible")
-    assert found.message == "the probe failed unexpectedly; see Moorage's log on standard error"
+    assert found.message == "the check failed unexpectedly; see Moorage's log on standard error"
 
 
 def test_a_target_without_address_is_not_probed() -> None:

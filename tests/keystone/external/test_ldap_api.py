@@ -1,7 +1,6 @@
 """LDAP backends with `domainConfig: API`."""
 
 import copy
-import re
 from datetime import timedelta
 
 import pytest
@@ -89,8 +88,7 @@ async def test_change_that_fails_its_trial_is_held_until_forced(env, stored):
     assert env.cloud.configs == stored
     assert domain_names(env) == ["Default", "corp"]
 
-    await env.edit(annotations={FORCE_ROLLOUT: re.search(f"{FORCE_ROLLOUT}=(.+)", condition["message"])[1]})
-    await env.converge()
+    await env.follow_advice(FORCE_ROLLOUT)
     assert options(env)["url"] == UNREACHABLE_URL
     assert await env.reason("ConfigProjected") == "KeystoneCannotUseDirectory"
 

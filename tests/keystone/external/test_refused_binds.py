@@ -64,7 +64,10 @@ async def test_lockout_does_not_protect_the_file_that_caused_it(env, files, ldap
     await env.secret("bind", password="typo")
     await env.add_ldap(ldap=ldap)
     await env.converge()
-    await env.follow_advice(FORCE_ROLLOUT)
+    status = (await env.get())["status"]
+    assert FORCE_ROLLOUT not in repr(status)
+    await env.edit(annotations={FORCE_ROLLOUT: status["heldChange"]["revision"]})
+    await env.converge()
     assert b"password = typo" in (await env.files())[FILE]
 
     env.probe = locked

@@ -426,7 +426,7 @@ async def test_new_tls_backend_does_not_evict_a_served_one(env: KeystoneHarness)
         await env.put(BACKEND.resource, backend)
         await env.drive()
     assert list(await secret_data(env, await domains_secret(env) or "")) == ["keystone.corp.conf"]
-    assert any("backend corp is already served" in event.message for event in env.events)
+    assert any("backend corp is already in use" in event.message for event in env.events)
 
 
 async def test_backend_is_listed_as_skipped_until_it_is_fixed(env: KeystoneHarness) -> None:

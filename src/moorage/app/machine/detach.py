@@ -9,7 +9,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from moorage.app.machine.data_lock import data_flag, prepare_data
+from moorage.app.machine.remembered_options import OptionValues, remembered_options
 from moorage.app.machine.state import State, process_in
+from moorage.core.errors import StorageError
 
 LOG = "up.log"
 _POLL_INTERVAL = 0.05
@@ -17,16 +19,18 @@ _NOT_RELAYED = ("{", "kubeconfig: ")
 """Structured log lines, and the line that the caller prints itself."""
 
 
-def start_detached(data: Path, argv: Sequence[str], relay: Callable[[str], None]) -> int:
+def start_detached(
+    data: Path, argv: Sequence[str], relay: Callable[[str], None], desired: OptionValues | None = None
+) -> int:
     """Run `argv` unless a machine is already running, and wait until the machine is ready.
 
     `relay` receives its warnings and errors. Returns 0, or the exit status of a start that failed.
+    `desired` has the options that `argv` sets or clears.
     """
     prepare_data(data)
     while process_in(data, State.RUNNING) is not None:  # it may also be starting or stopping
         if process_in(data, State.READY) is not None:
-            fix = f"To change them, run `moorage down {data_flag(data)}` first"
-            relay(f"already running, with the options that it was started with. {fix}")
+            relay(_already_running(data, desired or {}))
             return 0
         time.sleep(_POLL_INTERVAL)
 
@@ -56,3 +60,18 @@ def start_detached(data: Path, argv: Sequence[str], relay: Callable[[str], None]
                 relay(f"error: the machine stopped before it was ready (status {child.returncode}). See {data / LOG}")
                 return child.returncode if child.returncode > 0 else 3
             time.sleep(_POLL_INTERVAL)
+
+
+def _already_running(data: Path, desired: OptionValues) -> str:
+    try:
+        running = remembered_options(data).reused
+        kept = [name for name, values in desired.items() if set(filter(None, values)) != set(running.get(name, ()))]
+    except StorageError:
+        kept = [*desired]
+
+    if not kept:
+        return "already running"
+    return (
+        f"warning: the machine is already running, so --{', --'.join(sorted(kept))} did not change\n"
+        f"Run `moorage down {data_flag(data)}`, then repeat this command"
+    )

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from moorage.core.errors import StorageError
 from moorage.core.meta import JsonObject, annotations_of, key_of
-from moorage.files import write_if_changed
+from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited, write_if_changed
 
 OptionValues: TypeAlias = dict[str, list[str]]
 """The values of each option as on the command line, by its name without the leading dashes."""
@@ -82,10 +82,12 @@ def as_arguments(options: OptionValues) -> list[str]:
 def _read(path: Path) -> tuple[str, OptionValues]:
     fix = "Correct it, or delete it and give the options again"
     try:
-        options = json.loads(path.read_bytes())
+        options = json.loads(read_limited(path, SMALL_FILE))
         machine = options.pop("machine")
     except (FileNotFoundError, NotADirectoryError):
         return "", {}
+    except FileTooLarge as error:
+        raise StorageError(str(path), read_failure(error), fix) from None
     except OSError as error:
         raise StorageError(str(path), f"cannot be read: {error.strerror}", "Run as the directory's owner") from None
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):

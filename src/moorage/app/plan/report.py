@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -12,7 +11,6 @@ from typing import Any, Final, NamedTuple
 
 from moorage.app.diff import unified
 from moorage.app.status import state_of, unmet_probes
-from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.pending_edits import without_notice
@@ -27,7 +25,6 @@ from .remaining_roles import RemainingRole
 from .resources import Resources
 
 _SIGNS: Final = {"create": "+", "update": "~", "delete": "-"}
-_REVISION: Final = re.compile(rf"(the annotation )?{re.escape(FORCE_ROLLOUT)}=[\w-]+")
 """A simulated revision may differ from the real one."""
 _NAMES_SHOWN: Final = 5
 _ROLES_SHOWN: Final = 20
@@ -37,7 +34,7 @@ _REASONS: Final = {
     " domain file, or use `moorage export --current`",
     "secrets": "these Secrets are missing. The plan assumes that their credentials are unchanged, and that the settings"
     " pass the checks that need them",
-    "trial": "whether Keystone can use the new LDAP settings. If their trial fails, they are not stored",
+    "trial": "whether Keystone can use the new LDAP settings. They are stored only after a test before rollout",
     "groups": "whether the directory has these groups, because Keystone lacks the new LDAP settings. The plan assumes"
     " that it does",
     "schema": "whether Keystone has mapping schema 3.0, which came with release 29. The plan assumes that it does",
@@ -165,7 +162,8 @@ def build_report(
         state = state_of(obj)
         if state.reason == "Deleting" or not (state.ready or (resources.uses_files and state.reason == IGNORED)):
             force = f"`moorage force-rollout {obj['kind']}/{key_of(obj).name}` after the apply, with its --state or -n"
-            message = _REVISION.sub(force, without_notice(state.message))
+            advice = state.held.advice(f"run {force}") if state.held else []
+            message = ". ".join((without_notice(state.message), *advice))
             obstacles.append(Obstacle(key_of(obj), state.reason, message))
         else:
             gaps += [Gap("directory", str(key_of(obj)), probe.message) for probe in unmet_probes(state)]

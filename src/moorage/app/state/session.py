@@ -67,6 +67,7 @@ class Result:
     files: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
+    advice: list[str] = field(default_factory=list)
     next_steps: list[str] = field(default_factory=list)
 
 
@@ -233,6 +234,7 @@ class Session:
                 held = held_change_of(backends[key])
                 typos = [item for item in held.each if item.cause == SUSPECTED_TYPO] if held else []
                 result.problems += [f"{key}: {item.cause}: {item.message}" for item in typos]
+                result.advice += state.advice(f"--state FILE --revision {held.revision}") if held else ()
 
         result.problems += [f"{key}: NotDeclared: {_UNDECLARED}" for key in self._declaration.undeclared]
         result.problems += [f"{key}: belongs to another Keystone" for key in self.resources.elsewhere]

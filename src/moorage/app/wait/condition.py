@@ -6,6 +6,8 @@ from moorage.app.status import explanation, state_of, unmet_probes
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, status_of
 
+ROLLING_OUT = ("WaitingForProjection", "WaitingForRollout")
+
 
 def is_current(obj: JsonObject) -> bool:
     return int(status_of(obj).get("observedGeneration", 0)) >= int(obj["metadata"].get("generation", 0))
@@ -32,4 +34,5 @@ def describe(obj: JsonObject, condition: str) -> str:
     # A ready resource can only lack an informational condition, which has its own cause.
     awaited = conditions.find(conditions.from_wire(list(state.conditions)), condition) if state.ready else None
     reason, message = (awaited.reason, awaited.message) if awaited else explanation(state)
-    return f"{state.namespace}/{state.name}: waiting for {condition}: {reason}: {message}"
+    cause = message if reason in ROLLING_OUT else f"{reason}: {message}"
+    return f"{state.namespace}/{state.name}: waiting for {condition}: {cause}"

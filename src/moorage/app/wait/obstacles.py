@@ -5,15 +5,17 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.app.selection import Named
-from moorage.core.edits import HeldChange, held_change_of, is_forced
+from moorage.app.status import state_of
+from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, held_change_of, is_forced
 from moorage.core.errors import RefusedError, TransportError
 from moorage.core.meta import JsonObject, status_of, text_at
+from moorage.core.printable import printable
 from moorage.core.reconcile_request import is_unacknowledged
 from moorage.keystone.backend import causes
 from moorage.kube.client import Client
 from moorage.kube.resources import PODS
 
-from .condition import is_current
+from .condition import ROLLING_OUT, is_current
 
 HOLD_SECONDS: Final = 5.0
 """The operator gets this long to notice a fix that leaves the generation unchanged, such as an edited Secret."""
@@ -38,7 +40,7 @@ def hold_grace(obj: JsonObject, *, after_change: bool) -> float | None:
 
 
 def _grace(obj: JsonObject, held: HeldChange, *, after_change: bool) -> float | None:
-    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=held.cause not in _NEED_REVISION):
+    if is_forced(obj["metadata"].get("annotations"), held.revision, accepts_true=_accepts_true(obj, held)):
         return None
 
     if held.cause == causes.SUSPECTED_TYPO and _is_rolling_out(obj):
@@ -54,18 +56,24 @@ def _grace(obj: JsonObject, held: HeldChange, *, after_change: bool) -> float | 
     return _RECOVERY_SECONDS
 
 
+def _accepts_true(obj: JsonObject, held: HeldChange) -> bool:
+    if obj["kind"] != "KeystoneIdentityBackend":
+        return False
+    if held.revision.startswith(ID_REVISION_PREFIX):
+        return not status_of(obj).get("accepted", {}).get("forced")
+    return held.cause in (*causes.DIRECTORY, causes.TRIAL_FAILED)
+
+
 def _is_rolling_out(obj: JsonObject) -> bool:
     reasons = {item.get("reason") for item in status_of(obj).get("conditions", ())}
-    return not reasons.isdisjoint(("WaitingForProjection", "WaitingForRollout"))
+    return not reasons.isdisjoint(ROLLING_OUT)
 
 
 def hold_error(named: Named, obj: JsonObject) -> RefusedError:
     held = held_change_of(obj)
     assert held is not None
 
-    force = f"moorage force-rollout {named.resource.kind} {named.key.name} -n {named.key.namespace}"
-    fix = f"If the change is right, run `{force}`" if held.revision else ""
-    return RefusedError(f"a change is held back: {named}", held.message, fix)
+    return RefusedError(f"a change is held back: {named}", printable(held.message), "\n".join(state_of(obj).advice()))
 
 
 async def check_image_builds(client: Client, named: Named) -> None:

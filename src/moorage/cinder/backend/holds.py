@@ -8,7 +8,7 @@ from moorage.cinder.workload import names, storage_check
 from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.cinder.workload.storage_check import Hold
 from moorage.core.conditions import find
-from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.openstack.kinds import JOB
 from moorage.openstack.trial.run import leftover
 from moorage.render.ini import read_ini
@@ -48,8 +48,8 @@ def move_hold(state: BackendState) -> Hold | None:
 
     message = (
         "the change restarts the service, so it waits for the volumes that are moving from or to this backend, at most"
-        f" until {wait.deadline:%Y-%m-%d %H:%M:%S} UTC (the Cinder's spec.volume.moveWaitSeconds)."
-        f" To interrupt them, set the annotation {FORCE_ROLLOUT}={wait.revision}"
+        f" until {wait.deadline:%Y-%m-%d %H:%M:%S} UTC (the Cinder's spec.volume.moveWaitSeconds). An earlier"
+        " restart interrupts them"
     )
     return Hold(WAITING_FOR_MOVES, message, change=HeldChange(WAITING_FOR_MOVES, wait.revision, message))
 

@@ -27,7 +27,7 @@ def backends_projected(state: CinderState) -> RuleResult:
         return Satisfied("NoBackends", "No CinderBackend is attached")
     if pending := [backend for backend in attached if not backend.projected]:
         return Waiting("WaitingForBackends", _listed(pending))
-    return Satisfied("AllBackendsProjected", f"{len(attached)} projected")
+    return Satisfied("AllBackendsProjected", f"{len(attached)} attached")
 
 
 def migration(state: CinderState) -> RuleResult:

@@ -15,7 +15,7 @@ from moorage.cinder.types.backend import Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange
+from moorage.core.edits import HeldChange
 from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.core.meta import JsonObject
@@ -212,10 +212,7 @@ def hold(change: StorageChange, desired: JsonObject, run: Run) -> Hold | None:
     subject = f"the change of {', '.join(change.fields)}"
     message = change.rejection
     if cause := change.refusal or step.cause:
-        message = (
-            f"the service keeps its settings instead of {subject}: {cause}. The test is repeated every minute."
-            f" To skip the test, set the annotation {FORCE_ROLLOUT}={change.revision}"
-        )
+        message = f"the service keeps its settings instead of {subject}: {cause}. The test is repeated every minute"
 
     if not message:
         reason = CHECKING_KEY if change.has_new_key else CHECKING_STORAGE

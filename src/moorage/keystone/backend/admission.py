@@ -204,7 +204,7 @@ def _endpoint_warnings(spec: Spec, keystone: JsonObject | None) -> Iterator[str]
         url = text_at(keystone, "spec", "bootstrap", "publicEndpoint")
     where = f"{field}.publicEndpoint of {spec.keystone_ref.label}"
     if url and (why := federation.endpoint_problem(url)):
-        yield f"spec.keystoneRef: {where} {why}: the backend is not served, so logins through it fail"
+        yield f"spec.keystoneRef: {where} {why}: the backend is not rolled out, so logins through it fail"
     base = urlsplit(url or "http://")
     if spec.type == "SAML" and base.scheme != "https" and base.hostname not in _LOOPBACK:
         yield f"spec.type: SAML logins need https: set {where} to its https:// address"

@@ -213,7 +213,7 @@ def _conflicts(mine: Sibling, theirs: Sibling) -> Iterator[Finding]:
         else:  # only a warning, or two backends could never change the value
             yield (
                 f"spec.oidc.{field}: must be the same for all OIDC backends of a Keystone;"
-                f" backend {theirs.name} has {other}, so these settings are not served until all agree"
+                f" backend {theirs.name} has {other}, so these settings are not rolled out until all agree"
             )
 
 

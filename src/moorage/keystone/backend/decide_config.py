@@ -36,7 +36,7 @@ def has_no_conflicts(state: BackendState) -> RuleResult:
         return None
     names = ", ".join(conflict.name for conflict in state.conflicting)
     why = "; ".join(conflict.why for conflict in state.conflicting[:3])
-    message = f"backend {names} takes priority and is served: {why}. Change this backend, or delete one of them"
+    message = f"backend {names} takes priority and is in use: {why}. Change this backend, or delete one of them"
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
@@ -61,7 +61,7 @@ def configuration_is_mounted(state: BackendState) -> RuleResult:
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-_NOT_REPLACED: Final = "replicas of the previous template still serve"
+_NOT_REPLACED: Final = "pods with the previous configuration are still running"
 _DRAIN_POLL: Final = 2.0
 
 

@@ -26,7 +26,7 @@ def _objection(state: BackendState, fault: Fault, inputs: RenderInputs) -> HeldC
         return HeldChange(causes.INPUT_PENDING, "", fault.message)
 
     kept = "configuration, mappings and groups" if state.holds_rules else "configuration"
-    message = f"Keystone keeps the previous {kept}, because the declared settings cannot be served: {fault.message}"
+    message = f"Keystone keeps the previous {kept}, because the declared settings cannot be used: {fault.message}"
     return HeldChange(causes.UNUSABLE_SETTINGS, "", message, _fields(state, fault))
 
 

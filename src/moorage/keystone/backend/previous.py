@@ -1,4 +1,4 @@
-"""Rebuild what a backend was last served with, for use while its declared settings cannot be served.
+"""Rebuild what a backend was last served with, for use while its declared settings cannot be used.
 
 Everything comes from `status.accepted` and the served files. So every controller gets the same result, also after a
 restart, and after the Secrets that the backend used to name were deleted.

@@ -243,7 +243,7 @@ def _endpoint_warnings(keystone: Keystone) -> Iterator[str]:
 
     if why := endpoint_problem(url):
         yield (
-            f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served;"
+            f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not rolled out;"
             " while one is in use, the change is held back"
         )
 

@@ -119,7 +119,7 @@ def _taken(claims: Iterable[Claim], holders: Mapping[tuple[str, str], AttachedBa
 def _priority_reason(first: AttachedBackend) -> str:
     if first.terminating:
         return "is being deleted"
-    return "comes first" if serving_rank(first.backend) == NEW else "is already served"
+    return "comes first" if serving_rank(first.backend) == NEW else "is already in use"
 
 
 def _claims(item: AttachedBackend) -> Iterator[Claim]:

@@ -124,7 +124,7 @@ def identity_backends(state: KeystoneState) -> RuleResult:
         )
     if not found.total:
         return Satisfied("IdentityBackendsNotRequired", "no backend references this Keystone")
-    return Satisfied("AllBackendsProjected", f"{len(found.attached)} projected: {_listed(found.attached)}{stale}")
+    return Satisfied("AllBackendsProjected", f"{len(found.attached)} attached: {_listed(found.attached)}{stale}")
 
 
 def _not_rolled_out(state: KeystoneState) -> str:
@@ -136,11 +136,11 @@ def _not_rolled_out(state: KeystoneState) -> str:
         bundle = desired[what]
         if mounted(live, volume) != (bundle.name if bundle else None):
             status = "has not reached the Deployment yet" if bundle else "is still mounted by the Deployment"
-            return f"the {what} projection {status}"
+            return f"the {what} configuration {status}"
     if not rolled_out(live):
         held = [what for what, bundle in desired.items() if bundle]
         return (
-            f"not every replica runs the {' and '.join(held)} projection yet"
+            f"not every replica runs the {' and '.join(held)} configuration yet"
             if held
             else "the Deployment has not rolled out yet"
         )
@@ -154,7 +154,7 @@ def _saml_not_rolled_out(state: KeystoneState) -> str:
     if not state.forwards_saml:
         return f'Deployment "{name}" is still there' if live is not None and state.owns(live) else ""
     if mounted(live, CONFIG_VOLUME) != (files.name if files else None):
-        return f'the federation projection has not reached Deployment "{name}" yet'
+        return f'the federation configuration has not reached Deployment "{name}" yet'
     return "" if rolled_out(live) else f'Deployment "{name}", which handles SAML, has not rolled out yet'
 
 

@@ -163,7 +163,7 @@ def _verification_conflicts(served: Sequence[AttachedBackend]) -> Mapping[str, s
     if not unverified:
         return {}
 
-    why = f"backend {unverified} is already served, and its spec.extraOptions[tls_req_cert] would apply here: remove it"
+    why = f"backend {unverified} is already in use, and its spec.extraOptions[tls_req_cert] would apply here: remove it"
     return {item.name: why for item in served if _verifies(item) and not item.kept}
 
 
@@ -176,7 +176,7 @@ def _trust_conflicts(served: Sequence[AttachedBackend]) -> Mapping[str, str]:
     return {
         name: f"{way}, which would break the logins of backend {first}"
         if way
-        else f"backend {first} is already served and would break this backend's logins; fix its {ways[first]}"
+        else f"backend {first} is already in use and would break this backend's logins; fix its {ways[first]}"
         for name, way in ways.items()
         if way != ways[first]
     }

@@ -7,7 +7,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import HeldChange, is_forced
 from moorage.core.gate import Decision, decide
 from moorage.core.health import PROBE_PENDING
 from moorage.core.urls import url_fault
@@ -59,10 +59,7 @@ async def _hold(ctx: ReconcileContext, keystone: Keystone) -> HeldChange | None:
     if not new.fails:
         return rejection
 
-    message = (
-        f"Keystone keeps publishing {old.target}, because {new.message}."
-        f" Check {_FIELD}, or force the change with the annotation {FORCE_ROLLOUT}={revision}"
-    )
+    message = f"Keystone keeps publishing {old.target}, because {new.message}"
     return HeldChange(new.reason, revision, message, (_FIELD,), rejects=revision)
 
 

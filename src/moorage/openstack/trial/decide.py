@@ -14,7 +14,7 @@ from typing import Final, TypeAlias
 
 from moorage.core.backoff import lockout_delay
 from moorage.core.digest import json_digest
-from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange, is_forced
 from moorage.core.gate import Decision
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject, ResourceType, controlled_by
@@ -159,9 +159,8 @@ class Trial:
 
     def _held(self, fields: tuple[str, ...], revision: str, cause: str) -> HeldChange:
         message = (
-            f"{self._keeps}, because the new ones failed their test: {cause}."
-            f" The test is repeated, and `moorage reconcile` runs it at once."
-            f" Check {', '.join(fields)}, or force the change with the annotation {FORCE_ROLLOUT}={revision}"
+            f"{self._keeps}, because the new ones ({', '.join(fields)}) failed their test: {cause}."
+            f" The test is repeated, and `moorage reconcile` runs it at once"
         )
         return HeldChange("TrialFailed", revision, message, fields)
 

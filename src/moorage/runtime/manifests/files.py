@@ -74,7 +74,7 @@ def text_of(path: str) -> str:
     except UnicodeDecodeError as error:
         raise InputError(path, f"not UTF-8 text at byte {error.start}", "Save the file as UTF-8") from error
     except FileTooLarge as error:
-        raise InputError(path, read_failure(error), "Split it, or check that it is the right file") from error
+        raise InputError(path, read_failure(error), "Check that it is the right file") from error
     except OSError as error:
         reason = error.strerror or "cannot be read"
         raise InputError(path, reason.lower(), "Check the path and its permissions") from error

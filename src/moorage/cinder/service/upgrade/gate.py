@@ -14,7 +14,7 @@ from moorage.cinder.workload.availability import STARTING
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.names import BACKUP, volume_deployment
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import HeldChange, is_forced
 from moorage.core.health import Result, health_of
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
@@ -59,7 +59,7 @@ def pause(state: CinderState) -> HeldChange | None:
     revision = _revision(state)
     message = (
         f"the upgrade is paused, because a service that worked before fails: {join_limited(failures, _MAX_LISTED)}."
-        f" Repair it, revert spec.image, or continue with the annotation {FORCE_ROLLOUT}={revision}"
+        f" Repair it, or revert spec.image"
     )
     return HeldChange("UpgradePaused", revision, message, ("spec.image",))
 

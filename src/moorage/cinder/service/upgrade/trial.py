@@ -13,7 +13,7 @@ from moorage.cinder.service.render import SharedObjects
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.cinder.workload import pods
 from moorage.cinder.workload.names import BACKUP
-from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.meta import JsonObject, value_at
 from moorage.core.outcome import Waiting
 from moorage.openstack import jobs
@@ -62,8 +62,7 @@ def held_image(state: CinderState) -> HeldChange | None:
     if isinstance(state.rendered, SharedObjects) and (cause := _advance(state, candidate).cause):
         message = (
             f"image {candidate.image.reference} is not rolled out, because it has not passed its test: {cause}."
-            " The test is repeated every minute. Fix or revert spec.image, or force the change with the annotation"
-            f" {FORCE_ROLLOUT}={candidate.revision}"
+            " The test is repeated every minute. Fix or revert spec.image"
         )
     if not message:
         return None

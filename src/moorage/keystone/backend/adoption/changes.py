@@ -10,7 +10,6 @@ from moorage.keystone.backend import causes
 from moorage.keystone.backend.effects import Effect
 from moorage.keystone.backend.holds.identity_gate import are_forced
 from moorage.keystone.backend.state import BackendState
-from moorage.keystone.types.backend import FORCE_ROLLOUT
 
 _PHRASES: Final = {
     Effect.WIDENS_ACCESS: "widen access",
@@ -27,7 +26,7 @@ def held_adoption(state: BackendState, changes: Iterable[Edit]) -> HeldChange | 
 
     message = (
         f"nothing is adopted yet, because the backend differs from the settings in use. {'. '.join(map(str, edits))}."
-        f" Declare those settings, or force the change with the annotation {FORCE_ROLLOUT}={revision_of(edits)}"
+        f" Declare those settings"
     )
     fields = dict.fromkeys(edit.path.partition(" (")[0] for edit in edits)  # a path may end with its option's name
     return HeldChange(causes.ADOPTION_DIFFERS, revision_of(edits), message, tuple(fields))

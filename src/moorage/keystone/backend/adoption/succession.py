@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, ID_REVISION_PREFIX, HeldChange, is_forced
+from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.core.urls import without_user
 from moorage.keystone.backend import causes, markers
 from moorage.keystone.backend.edits import id_attribute, id_sources
@@ -121,8 +121,7 @@ def held_succession(state: BackendState, domain: Domain) -> HeldChange:
         f"domain {state.domain_name!r} belonged to an earlier backend of this name, which identified users differently."
         " With these settings, users may get new IDs or the accounts of earlier users, and those who have logged in"
         " before may be locked out until their old records are removed."
-        f" Restore the earlier values of {', '.join(fields)},"
-        f" or force the change with the annotation {FORCE_ROLLOUT}={revision}"
+        f" Restore the earlier values of {', '.join(fields)}"
     )
     return HeldChange(causes.ADOPTION_DIFFERS, revision, message, fields)
 

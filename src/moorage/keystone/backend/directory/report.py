@@ -59,7 +59,7 @@ def report(state: DirectoryState, outcome: Outcome) -> Report:
     ready = ready_condition(state, required)
     failure = state.directory if state.directory and state.directory.status == "False" else None
     if ready.is_true and failure:
-        ready = replace(ready, message=f"configured, but the directory probe fails: {failure.message}")
+        ready = replace(ready, message=f"configured, but the directory's health check fails: {failure.message}")
     found = for_generation(state, outcome, (*required, ready, *_directory(state)))
 
     is_stored = state.external is not None and config_record.is_current(state, state.external)

@@ -109,7 +109,7 @@ def candidate_of(
     if isinstance(bind, Fault):
         return ProbeResult("Unknown", "ProbeNotPossible", bind.message)
     if bind.password == STAND_IN:
-        return ProbeResult("Unknown", "ProbeNotPossible", "the directory is not probed without the bind Secret")
+        return ProbeResult("Unknown", "ProbeNotPossible", "the directory is not checked without the bind Secret")
     ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
     target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
     annotations = backend.metadata.annotations or {}

@@ -151,7 +151,7 @@ def _provider_event(
         case CreateProvider():
             return _normal(
                 "IdentityProviderCreated",
-                f"created identity provider {result.id}, disabled until its configuration is projected",
+                f"created identity provider {result.id}, disabled until its configuration is rolled out",
             )
         case UpdateProvider(_, _, what):
             return _normal("IdentityProviderUpdated", f"changed {what} of identity provider {result.id}")

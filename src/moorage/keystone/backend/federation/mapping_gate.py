@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced, joined_revision, revision_of
+from moorage.core.edits import HeldChange, is_forced, joined_revision, revision_of
 from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.core.listing import join_limited
@@ -78,7 +78,7 @@ def held_rules(state: FederationState) -> HeldChange | None:
     revision = joined_revision(_forced_id_revision(state), _revision(objections))
     message = (
         f"{join_limited(objections, _SHOWN)}. Keystone keeps the previous rule, so the old access remains. Correct the"
-        f" name, create the object, or force this change with the annotation {FORCE_ROLLOUT}={revision}"
+        f" name, or create the object"
     )
     cause = MAPPING_REJECTED if rejected else TEST_INCONCLUSIVE
     return HeldChange(cause, revision, message, ("spec.mappings",), rejects=" ".join(rejected))

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import HeldChange, is_forced
 from moorage.core.gate import Decision, decide
 from moorage.core.health import Check, Result
 from moorage.core.meta import Key, text_at
@@ -170,19 +170,13 @@ def _waiting(untested: list[_Change], cause: Check, revision: str) -> HeldChange
     if cause.reason != RESPONSE_UNCLEAR:
         return _CHECKING
 
-    message = (
-        f"Keystone keeps the previous configuration until the new one can be tested: {cause.message}."
-        f" Wait, or force this change with the annotation {FORCE_ROLLOUT}={revision}"
-    )
+    message = f"Keystone keeps the previous configuration until the new one can be tested: {cause.message}"
     return HeldChange(TEST_INCONCLUSIVE, revision, message, _all_fields(untested))
 
 
 def _held(broken: list[_Change], cause: Check, revision: str) -> HeldChange:
     fields = _all_fields(broken)
-    message = (
-        f"Keystone keeps the previous configuration because the new one does not work: {cause.message}."
-        f" Check {', '.join(fields)}, or force this change with the annotation {FORCE_ROLLOUT}={revision}"
-    )
+    message = f"{cause.message}. Keystone keeps the previous configuration"
     return HeldChange(PROVIDER_REJECTS, revision, message, fields, rejects=revision)
 
 

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
 from moorage.core.printable import printable
 from moorage.keystone.backend.causes import REMOVES_ASSIGNMENTS, stored_hold
@@ -50,16 +50,16 @@ async def held_switch(state: FederationState, identity: Identity) -> HeldChange 
     try:
         roles = await project_roles_of_users(identity, provider, [*in_use, *declared])
     except IdentityError as error:
-        return _held(revision, f"the role assignments that it would remove cannot be read: {error}. Fix that, or")
+        return _held(revision, f"the role assignments that it would remove cannot be read: {error}")
 
     lost = [role for role in roles if not any(possible_sources(in_use, role))]
     if not lost:
         return None
     if any(any(possible_sources(declared, role)) for role in lost):
         # Once the declared rules apply, these roles look granted by them, so the check cannot be repeated.
-        fix = "The new rules keep some only for the users who match them. Move the others to groups, and then"
+        fix = "The new rules keep some only for the users who match them. Move the others to groups first"
         return _held(revision, f"{_loss(lost)} {fix}", _RULES)
-    return _held(revision, f"{_loss(lost)} `moorage keystone audit` lists them. Move them to groups, remove them, or")
+    return _held(revision, f"{_loss(lost)} `moorage keystone audit` lists them. Move them to groups, or remove them")
 
 
 def _loss(lost: Sequence[DirectRole]) -> str:
@@ -72,8 +72,5 @@ def _loss(lost: Sequence[DirectRole]) -> str:
 
 
 def _held(revision: str, why: str, *fields: str) -> HeldChange:
-    message = (
-        f"the rules apply without mapping schema 3.0, because {why}"
-        f" force the change with the annotation {FORCE_ROLLOUT}={revision}"
-    )
+    message = f"the rules apply without mapping schema 3.0, because {why}"
     return HeldChange(REMOVES_ASSIGNMENTS, revision, message, ("spec.mappingSchemaVersion", *fields))

@@ -158,5 +158,5 @@ def _guarded(work: Callable[[], ProbeResult]) -> ProbeResult:
         at = extract_tb(error.__traceback__)[-1]  # a full traceback is slow, and its locals contain the password
         _log.warning("directory_probe_broke", error=type(error).__name__, at=f"{at.filename}:{at.lineno}")
         return ProbeResult(
-            "Unknown", "ProbeNotPossible", "the probe failed unexpectedly; see Moorage's log on standard error"
+            "Unknown", "ProbeNotPossible", "the check failed unexpectedly; see Moorage's log on standard error"
         )

@@ -90,7 +90,7 @@ def referral(urls: list[str], target: Target, field: str) -> ProbeResult:
     hosts = [url.partition("://")[2].partition("/")[0].rpartition("@")[2] for url in urls[:3]]
     shown = redact(", ".join(hosts), (target.password.reveal(),)) or "another server"
     message = (
-        f"returned a referral to {shown}, which the probe never follows:"
+        f"returned a referral to {shown}, which Moorage never follows:"
         f" correct {field}, or set spec.ldap.url to the server that holds the entry"
     )
     return ProbeResult("False", "ReferralReturned", message, Impact.NONE if target.chase_referrals else Impact.REJECTED)

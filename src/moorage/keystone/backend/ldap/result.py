@@ -8,7 +8,7 @@ from datetime import datetime
 from enum import IntEnum
 from typing import Final, Literal
 
-from moorage.core.edits import FORCE_ROLLOUT, Edit, HeldChange, held_edits
+from moorage.core.edits import Edit, HeldChange, held_edits
 from moorage.core.health import PROBE_AT as PROBE_AT
 from moorage.keystone.backend import causes
 
@@ -147,15 +147,13 @@ class Hold:
 
         fields = fields_of(self.cause)
         why = self.cause.message
-        force = f"force this change with the annotation {FORCE_ROLLOUT}={self.revision}"
         if not self.is_first:
-            kept = "Keystone keeps the previous configuration because the new one does not work"
-            message = f"{kept}: {why}. Fix spec.ldap or its Secrets, or {force}"
+            message = f"{why}. Keystone keeps the previous configuration"
             return HeldChange(causes.DIRECTORY_REJECTS, self.revision, message, fields, rejects=self.settings)
 
         message = (
             f"Keystone is not given credentials that the directory refuses: {why}."
-            f" After a fix in the directory, change the annotation {PROBE_AT} to check again at once, or {force}"
+            f" After a fix in the directory, change the annotation {PROBE_AT} to check again at once"
         )
         return HeldChange(causes.FIRST_BIND_REFUSED, self.revision, message, fields)
 

@@ -253,7 +253,7 @@ def check(spec: Spec) -> Iterator[Finding]:
         yield from fixed_keys("spec.ldap.tls.caBundleSecretRef", spec.ldap.tls.ca_bundle_secret_ref, "ca.crt")
     yield from _check_extra(spec.ldap, spec.extra_options or {})
     if why := trust_conflict(spec.ldap, spec.extra_options or {}):
-        yield f"{why}, so this backend cannot be served together with another that uses TLS"
+        yield f"{why}, so this backend cannot be used together with another that uses TLS"
 
 
 def _check_url(url: str) -> Iterator[Finding]:

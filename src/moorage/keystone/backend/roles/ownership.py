@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
@@ -55,7 +55,7 @@ def held_ownership(state: BackendState) -> HeldChange | None:
 
     message = (
         f"roleOwnership All is not in effect yet, because it would revoke {join_limited(entries, _SHOWN)}. Declare"
-        f" these in spec.groups, or revoke them with the annotation {FORCE_ROLLOUT}={revision}"
+        f" these in spec.groups, or revoke them"
     )
     return HeldChange(REVOKES_ROLES, revision, message, ("spec.roleOwnership",))
 

@@ -6,7 +6,7 @@ from difflib import SequenceMatcher
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from moorage.core.digest import json_digest
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange, is_forced
+from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
 from moorage.keystone.backend.assignments import Assignment, assignments_of
 from moorage.keystone.backend.causes import SUSPECTED_TYPO
@@ -49,7 +49,7 @@ def suspected_typo(state: BackendState) -> HeldChange | None:
     message = (
         f"the old access remains: {join_limited([*dict.fromkeys(held.values())], _SHOWN)}. Its replacement in"
         f" spec.groups names something that does not exist: {join_limited([*held], _SHOWN)}. Correct or remove that"
-        f" entry, or revoke the old access with the annotation {FORCE_ROLLOUT}={revision}"
+        f" entry"
     )
     return HeldChange(SUSPECTED_TYPO, revision, message, ("spec.groups",), _pairs(held), rejects=revision)
 

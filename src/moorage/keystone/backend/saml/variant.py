@@ -138,7 +138,7 @@ def _check_metadata(source: SamlIdpMetadata, entity_id: str, now: datetime | Non
         if isinstance(timeless := metadata_saml.parse(source.inline, entity_id, now=None), Fault):
             yield invalid(f"{path}.inline", "<document>", timeless.message)
         else:
-            yield f"{path}.inline: {found.message}: the backend is not served until the document is replaced"
+            yield f"{path}.inline: {found.message}: the backend is not rolled out until the document is replaced"
 
 
 def _given(source: SamlIdpMetadata) -> str:

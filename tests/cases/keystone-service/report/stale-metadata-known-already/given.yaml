@@ -20,7 +20,7 @@ stored:
 - type: IdentityBackendsReady
   status: 'True'
   reason: AllBackendsProjected
-  message: '1 projected: acme; acme runs on the last good metadata of its provider: https://idp.acme.test is not answered'
+  message: '1 attached: acme; acme runs on the last good metadata of its provider: https://idp.acme.test is not answered'
 backends:
 - name: acme
   type: OIDC

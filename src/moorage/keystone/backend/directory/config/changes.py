@@ -54,7 +54,7 @@ def file_changes(state: DirectoryState) -> Iterator[Edit]:
         return
 
     if not expected:
-        effect = "user IDs cannot be compared, because the directory probe finds no user"
+        effect = "user IDs cannot be compared, because the test before rollout finds no user"
     elif not state.external.user_ids:
         effect = "user IDs cannot be compared, because Keystone does not find a user whom spec.ldap.users admits"
     else:

@@ -19,7 +19,6 @@ from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     CONFIG_PROJECTED,
     DOMAIN_READY,
-    FORCE_ROLLOUT,
     LookupFailure,
 )
 from moorage.keystone.types.external import KOLLA_STEPS
@@ -215,10 +214,7 @@ def _not_written(state: DirectoryState, directory: ConfigState, reason: str, why
         return Waiting(reason, f"the settings were not sent: {why}", after=after)
     if record.is_current(state, directory):
         return Waiting(reason, why, after=after)
-    message = (
-        f"Keystone keeps the previous configuration because the new one does not work: {why}. Fix spec.ldap or its"
-        f" Secrets, or force this change with the annotation {FORCE_ROLLOUT}={directory.force_revision}"
-    )
+    message = f"{why}. Keystone keeps the previous configuration"
     assert directory.desired is not None
     fields = fields_of(state.directory)
     change = HeldChange(

@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForRollout
-  message: replicas of the previous template still serve
+  message: pods with the previous configuration are still running
   after: 15.0
   keep: false

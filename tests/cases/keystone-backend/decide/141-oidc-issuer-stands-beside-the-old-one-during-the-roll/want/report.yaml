@@ -14,11 +14,11 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: replicas of the previous template still serve
+  message: pods with the previous configuration are still running
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: replicas of the previous template still serve'
+  message: 'ConfigProjected: WaitingForRollout: pods with the previous configuration are still running'
 status:
   metadata: null
   serviceProvider: null

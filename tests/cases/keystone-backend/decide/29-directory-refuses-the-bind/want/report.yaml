@@ -10,7 +10,7 @@ conditions:
 - type: Ready
   status: 'True'
   reason: AllReady
-  message: 'configured, but the directory probe fails: ldap://x: invalidCredentials'
+  message: 'configured, but the directory''s health check fails: ldap://x: invalidCredentials'
 - type: DirectoryReachable
   status: 'False'
   reason: BindFailed

@@ -1,13 +1,11 @@
 Holding:
   reason: ChangeHeldBack
-  message: 'Keystone keeps the previous configuration because the new one does not work: ldap://x: the users have no readable attribute displayName. Fix
-    spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
+  message: 'ldap://x: the users have no readable attribute displayName. Keystone keeps the previous configuration'
   after: 15.0
   keep: false
   change:
     cause: DirectoryRejects
-    message: 'Keystone keeps the previous configuration because the new one does not work: ldap://x: the users have no readable attribute displayName. Fix
-      spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
+    message: 'ldap://x: the users have no readable attribute displayName. Keystone keeps the previous configuration'
     fields:
     - spec.ldap
     - spec.extraOptions

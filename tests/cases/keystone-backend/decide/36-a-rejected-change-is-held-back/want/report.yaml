@@ -6,19 +6,16 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: ChangeHeldBack
-  message: 'Keystone keeps the previous configuration because the new one does not work: ldap://x: the users have no readable attribute displayName. Fix
-    spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
+  message: 'ldap://x: the users have no readable attribute displayName. Keystone keeps the previous configuration'
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: ChangeHeldBack: Keystone keeps the previous configuration because the new one does not work: ldap://x: the users have no readable
-    attribute displayName. Fix spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
+  message: 'ConfigProjected: ChangeHeldBack: ldap://x: the users have no readable attribute displayName. Keystone keeps the previous configuration'
 - type: DirectoryReachable
   status: 'False'
   reason: NameAttributeMissing
   message: 'ldap://x: the users have no readable attribute displayName'
 status: {}
 events:
-- 'Warning ChangeHeldBack: Keystone keeps the previous configuration because the new one does not work: ldap://x: the users have no readable attribute displayName.
-  Fix spec.ldap or its Secrets, or force this change with the annotation moorage.internal/force-rollout=2-0a1b2c3d'
+- 'Warning ChangeHeldBack: ldap://x: the users have no readable attribute displayName. Keystone keeps the previous configuration'
 - 'Warning DirectoryProbeFailed: NameAttributeMissing: ldap://x: the users have no readable attribute displayName'

@@ -10,7 +10,7 @@ conditions:
 - type: Ready
   status: 'True'
   reason: AllReady
-  message: 'configured, but the directory probe fails: ldap://x: returned a referral to y'
+  message: 'configured, but the directory''s health check fails: ldap://x: returned a referral to y'
 - type: DirectoryReachable
   status: 'False'
   reason: ReferralReturned

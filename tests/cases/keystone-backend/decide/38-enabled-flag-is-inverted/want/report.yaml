@@ -10,7 +10,7 @@ conditions:
 - type: Ready
   status: 'True'
   reason: AllReady
-  message: 'configured, but the directory probe fails: ldap://x: set user_enabled_invert'
+  message: 'configured, but the directory''s health check fails: ldap://x: set user_enabled_invert'
 - type: DirectoryReachable
   status: 'False'
   reason: EnabledFlagInverted

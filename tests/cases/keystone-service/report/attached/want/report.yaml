@@ -8,7 +8,7 @@ conditions:
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'True AllBackendsProjected: 1 projected: acme'
+  IdentityBackendsReady: 'True AllBackendsProjected: 1 attached: acme'
   ExtraConfigHealthy: True ExtraConfigHealthy
   Ready: 'True AllReady: all conditions are True'
 status:

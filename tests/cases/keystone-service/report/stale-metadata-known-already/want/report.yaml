@@ -8,11 +8,11 @@ conditions:
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'False WaitingForRollout: the federation projection has not reached the Deployment yet; acme runs on the last good metadata of
-    its provider: https://idp.acme.test is not answered'
+  IdentityBackendsReady: 'False WaitingForRollout: the federation configuration has not reached the Deployment yet; acme runs on the last good metadata
+    of its provider: https://idp.acme.test is not answered'
   ExtraConfigHealthy: True ExtraConfigHealthy
-  Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForRollout: the federation projection has not reached the Deployment yet; acme runs on the last
-    good metadata of its provider: https://idp.acme.test is not answered'
+  Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForRollout: the federation configuration has not reached the Deployment yet; acme runs on the
+    last good metadata of its provider: https://idp.acme.test is not answered'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
