@@ -222,7 +222,7 @@ async def test_response_that_would_expand_past_the_limit_is_not_decoded(
     await pocketid.create_oidc_client({"id": "app", "name": "app", "callbackURLs": ["x:/"] * 20_000})
     monkeypatch.setattr(requests, "MAX_DECODED_SIZE", 1 << 20)
     decoded: list[int] = []
-    monkeypatch.setattr(requests, "_decoded", lambda body: decoded.append(len(body)))
+    monkeypatch.setattr(requests.wire, "loads_or_none", lambda body: decoded.append(len(body)))
     with pytest.raises(InvalidResponse, match="the response would take more than 1 MiB of memory"):
         await pocketid.list_oidc_clients()
     assert decoded == []
