@@ -23,6 +23,7 @@ clusters: [{name: mine, cluster: {server: https://127.0.0.1:1}}]
 users: [{name: mine, user: {token: mine}}]""",
 }
 SHOWS_A_FAULT = re.compile("DANGEROUS|cannot log in|error:|ChangeHeldBack")
+ELLIPSIS_OR_AGE = re.compile(r"\.\.\.| \d+s ")
 
 
 @pytest.fixture(params=["system", pytest.param("3.14", marks=pytest.mark.acceptance)])
@@ -66,7 +67,7 @@ def read(user, page, port):
         output = user.run(script, status=1 if SHOWS_A_FAULT.search(shown) else 0)
 
         for line in shown.splitlines():
-            pattern = ".*".join(re.escape(" ".join(part.split())) for part in line.split("..."))
+            pattern = ".*".join(re.escape(" ".join(part.split())) for part in ELLIPSIS_OR_AGE.split(line))
             assert re.search(pattern, re.sub(" +", " ", output)), f"{page}: {line}\n{output}"
         yield block, output
 

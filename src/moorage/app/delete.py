@@ -151,4 +151,4 @@ def _waits_for(obj: JsonObject, *, in_detail: bool = False) -> str:
     waiting = f"waiting for {finalizers}" if finalizers else "waiting for it to stop"
     if not any(obj["kind"] in kinds for kinds in _OURS):
         return waiting
-    return f"{waiting if in_detail else 'waiting for its cleanup'}: {state_of(obj).message}"
+    return f"{waiting if in_detail else 'cleaning up'}: {state_of(obj).message}"
