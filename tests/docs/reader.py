@@ -19,6 +19,7 @@ from pathlib import Path
 
 import yaml
 from tests.docs.commands import ROOT
+from tests.e2e import example
 from tests.e2e.one_machine.machine import Machine
 from tests.real.kubectl import MACHINE
 
@@ -31,6 +32,13 @@ def copy(folder: Path) -> Path:
     shutil.copytree(ROOT / "examples", checkout / "examples")
     shutil.copytree(ROOT / "deploy" / "monitoring", checkout / "deploy" / "monitoring")
     return checkout
+
+
+def fill_in_directory(starter: Path, url: str) -> None:
+    """Point the file of `moorage init ldap` at a server with the example's entries."""
+    text = re.sub("<REPLACE.*>", example.BIND_PASSWORD, starter.read_text())
+    text = text.replace("ldaps://ldap.example.org", url).replace("dc=example,dc=org", "dc=planetexpress,dc=com")
+    starter.write_text(text.replace("ou=groups", "ou=people"))
 
 
 def _identity(document: JsonObject) -> tuple[str, str]:

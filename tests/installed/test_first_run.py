@@ -5,7 +5,7 @@ import sys
 
 import pytest
 from tests.docs.commands import FIRST_PAGES, steps
-from tests.e2e import example
+from tests.docs.reader import fill_in_directory
 from tests.real.directory import slapd
 from tests.real.ordinary_user import ordinary_user
 from tests.real.ports import free_port
@@ -72,12 +72,6 @@ def read(user, page, port):
         yield block, output
 
 
-def fill_in(starter, url):
-    text = re.sub("<REPLACE.*>", example.BIND_PASSWORD, starter.read_text())
-    text = text.replace("ldaps://ldap.example.org", url).replace("dc=example,dc=org", "dc=planetexpress,dc=com")
-    starter.write_text(text.replace("ou=groups", "ou=people"))
-
-
 def test_first_pages_follow_on(user, tmp_path):
     *first_pages, attach = FIRST_PAGES
     port = free_port()
@@ -92,7 +86,7 @@ def test_first_pages_follow_on(user, tmp_path):
         for block, output in read(user, attach, port):
             outputs[block.strip()] = output
             if "moorage init" in block:
-                fill_in(user.home / "cloud/ldap-corp.yaml", own.url)
+                fill_in_directory(user.home / "cloud/ldap-corp.yaml", own.url)
 
     assert "professor" in outputs["openstack user list --domain corp -f value -c Name"]
     assert "professor" not in user.run("openstack user list --domain corp")

@@ -1,0 +1,193 @@
+"""Run the previous release's pages and examples with its own wheel and with the new one, and compare the results."""
+
+import json
+import shutil
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import yaml
+from tests.compatibility.behavior import breaks
+from tests.compatibility.interface import RELEASES
+from tests.docs.commands import ROOT, blocks, commands
+from tests.docs.reader import fill_in_directory
+from tests.installed.recording import RecordingShell
+from tests.real import glance
+from tests.real.directory import slapd
+from tests.real.wheels import build_wheel, run
+from uv import find_uv_bin
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
+
+AFTER_EACH_APPLY = ("status", "get keystones -A", "get idbackend -A", "lint --strict ~/cloud")
+EXISTING_CLOUD = ("Preview a change", "2. Attach the directory", "Preview a change", "4. Detach")
+LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso")
+FAILURES_IN_THE_PAGES = [
+    ("moorage keystone audit --os-cloud NAME", 1),
+    ("moorage keystone explain-login zoidberg", 1),
+    ("moorage apply --wait -f ~/cloud", 1),
+    ("moorage status", 1),
+    ("moorage plan cloud --os-cloud production --state cloud.state", 4),
+    ("moorage apply -f cloud --os-cloud production --state cloud.state --out files", 1),
+]
+"""Every other command must succeed with the old wheel, because two broken runs would also be equal."""
+CORRECTED_RESULTS = [
+    # A second run offered to enable a user whom it had not disabled.
+    "moorage keystone offboard sam --domain Default --os-cloud moorage --yes -o json: .undo[0] is missing",
+]
+"""Each needs an entry in the changelog."""
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("release")
+    run("git", "archive", "--output", folder / "release.tar", RELEASES[-1], cwd=ROOT)
+    run("tar", "-xf", "release.tar", cwd=folder)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def venvs(release, wheels, tmp_path_factory):
+    both = {"old": build_wheel(release, tmp_path_factory.mktemp("dist")), "new": wheels["moorage"]}
+    return {name: install(wheel, tmp_path_factory.mktemp(name)) for name, wheel in both.items()}
+
+
+@pytest.fixture
+def shells(release, venvs, tmp_path):
+    for name in venvs:
+        shutil.copytree(release / "examples", tmp_path / name / "examples")
+    return [RecordingShell(venv, tmp_path / name) for name, venv in venvs.items()]
+
+
+def install(wheel, venv):
+    run(find_uv_bin(), "venv", "--python", sys.executable, venv)
+    run(find_uv_bin(), "pip", "install", "--compile-bytecode", "--python", venv, wheel)
+    return venv
+
+
+def compare(shells, journey):
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(journey, shells))
+
+    for shell in shells:
+        (shell.home / "results.json").write_text(json.dumps(shell.results))
+    return breaks(*(shell.results for shell in shells))
+
+
+def failures(shell):
+    return [(result.command, result.exit_code) for result in shell.results if result.exit_code]
+
+
+def save_clouds(shell):
+    """Give the machine's Keystone the names that the pages use for the reader's own cloud."""
+    [cloud] = yaml.safe_load(shell.run("moorage keystone credentials").stdout)["clouds"].values()
+    (shell.home / "clouds.yaml").write_text(json.dumps({"clouds": {"NAME": cloud, "production": cloud}}))
+
+
+def follow(shell, written, directory):
+    for command in written:
+        if "--os-cloud NAME" in command:
+            save_clouds(shell)
+
+        shell.paste(command)
+
+        if command == "moorage up --detach":  # after a restart, 0.5.0 can return before Keystone is Ready
+            shell.record("moorage reconcile Keystone/keystone -n openstack --wait")
+        if command.startswith("moorage init ldap"):
+            fill_in_directory(shell.home / "cloud/ldap-corp.yaml", directory.url)
+        if command.startswith("moorage apply"):
+            for inspection in AFTER_EACH_APPLY:
+                shell.record(f"moorage {inspection} -o json")
+
+
+def attach_to_existing_cloud(shell, page, directory):
+    """The machine's Keystone stands in for the cloud. Nobody installs the domain's file there."""
+    shell.paste("export OS_CLIENT_CONFIG_FILE=~/clouds.yaml")
+    shell.paste("mv cloud machine")
+    shell.paste("moorage init externalkeystone --out cloud")
+
+    [starter] = (shell.home / "cloud").iterdir()
+    *_, keystone = yaml.safe_load_all(starter.read_text())
+    keystone["spec"]["authURL"] = f"http://127.0.0.1:{shell.port}/v3"
+    starter.write_text(yaml.safe_dump(keystone))
+
+    shell.paste("moorage init ldap --name staff --out cloud")
+    fill_in_directory(shell.home / "cloud/ldap-staff.yaml", directory.url)
+
+    for heading in EXISTING_CLOUD:
+        shell.paste(blocks(page, heading, "shell")[0].strip())
+
+
+def test_pages(shells, release, tmp_path):
+    guides = release / "docs/guides"
+    names = ("not-ready", "everyday-commands", "offboard", "backup", "tutorial", "one-machine", "keystone", "ldap")
+    pages = [release / "README.md", *(guides / f"{name}.md" for name in names)]
+    clients = glance.environment() / "bin"
+
+    def journey(shell):
+        shell.paste(f"export PATH=$PATH:{clients}")
+        try:
+            for page in pages:
+                follow(shell, commands(page), directory)
+            attach_to_existing_cloud(shell, guides / "existing-cloud.md", directory)
+        finally:
+            shell.run("moorage down")
+
+    with slapd(tmp_path / "directory") as directory:
+        assert compare(shells, journey) == CORRECTED_RESULTS
+
+    assert [failure for failure in failures(shells[0]) if "-o json" not in failure[0]] == FAILURES_IN_THE_PAGES
+
+
+def offline_commands(release):
+    for readme in sorted(release.glob("examples/*/README.md")):
+        name = readme.parent.name
+        yield f"moorage lint --strict examples/{name}"
+        yield f"moorage render examples/{name} --out rendered/{name}"
+        yield from (command for command in commands(readme) if command.startswith("moorage mapping test"))
+
+    for layout in LAYOUTS:
+        for name in ("keystone-ldap", "cinder-backends/nfs.yaml"):
+            yield f"moorage export examples/{name} --layout {layout} --out exported/{layout}/{name}"
+
+    yield "moorage lint --strict --prune --old examples/keystone-oidc examples/keystone-ldap"
+    yield "moorage lint missing.yaml"
+    yield "moorage explain KeystoneIdentityBackend.spec.ldap"
+
+
+def test_offline_commands(shells, release):
+    def journey(shell):
+        for command in offline_commands(release):
+            shell.record(f"{command} -o json")
+
+    assert compare(shells, journey) == []
+
+    succeeded = {result.command.split()[1] for result in shells[0].results if result.exit_code == 0}
+    assert succeeded == {"explain", "export", "lint", "mapping", "render"}
+
+
+def test_released_starters(shells):
+    old, new = shells
+    old.run("moorage init keystone --out cloud; moorage init sample-directory --out cloud")
+    old.run("moorage init keystone --out overrides")  # with another password
+    for folder in ("cloud", "overrides"):
+        shutil.copytree(old.home / folder, new.home / folder)
+
+    def journey(shell):
+        shell.paste("moorage lint --strict -f cloud -f overrides")
+        shell.paste("moorage init keystone --out cloud")
+        shell.paste("moorage init keystone --out cloud -n openstack")
+
+    assert compare(shells, journey) == []
+    assert failures(old) == [("moorage init keystone --out cloud -n openstack", 2)]
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [("; exit 4", "exit code 0 became 4"), ("| sed s/findings/problems/", ".findings is missing")],
+)
+def test_injected_change_is_found(shells, change, expected):
+    command = "moorage lint examples/keystone-ldap -o json"
+    shells[1].exports.append(f'moorage() {{ command moorage "$@" {change}; }}')
+
+    assert compare(shells, lambda shell: shell.record(command)) == [f"{command}: {expected}"]
