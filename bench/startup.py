@@ -86,8 +86,11 @@ def _corpus_row(plan: Plan, environment: dict[str, str]) -> Row:
     """Lint all 44 files of the corpus in one call. Only three are valid, so the command exits with 1."""
     folder = plan.folder / "corpus"
     folder.mkdir()
-    for _, _, obj in corpus():
-        (folder / f"{len(list(folder.iterdir())):02}.json").write_text(json.dumps(obj))
+    for number, (_, _, obj) in enumerate(corpus()):
+        # The files share names, and a second definition of an object is refused before any is linted.
+        metadata = obj["metadata"] | {"namespace": f"case-{number}"}
+        (folder / f"{number:02}.json").write_text(json.dumps(obj | {"metadata": metadata}))
+
     command = (sys.executable, "-m", "moorage.cli", "lint", str(folder))
     runs = [timed(command, environment, exit_code=1) for _ in range(plan.repetitions)]
     wall, cpu = (spread([run[at] for run in runs], "ms") for at in (0, 1))
