@@ -23,14 +23,14 @@ ROOT = Path(__file__).resolve().parent.parent
 ENGINES = ("buildah", "podman", "docker")
 RECIPES = {
     "cinder": "src/moorage/cinder/image",
-    "keystone": "src/moorage/keystone/service/image",
+    "keystone": "src/moorage/app/images/keystone",
+    "keystone-trixie": "src/moorage/keystone/service/image",
     "haproxy": "src/moorage/app/images/haproxy",
     "keystone-federation-proxy": "src/moorage/app/images/keystone-federation-proxy",
     "keystone-federation-proxy-trixie": "src/moorage/keystone/service/sidecar",
     "mariadb": "src/moorage/app/images/mariadb",
     "rabbitmq": "src/moorage/app/images/rabbitmq",
     "cinder-ceph20": "src/moorage/app/images/cinder-ceph20",
-    "keystone-bookworm": "src/moorage/app/images/keystone-bookworm",
     "mariadb-11.8": "src/moorage/app/images/mariadb-11.8",
     "rabbitmq-4.0": "src/moorage/app/images/rabbitmq-4.0",
 }

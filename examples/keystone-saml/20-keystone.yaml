@@ -6,7 +6,7 @@ metadata:
 spec:
   image:
     repository: moorage/keystone
-    tag: 30.0.0
+    tag: 30.0.0-trixie
   deployment:
     replicas: 1
   database:

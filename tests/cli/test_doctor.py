@@ -51,7 +51,7 @@ def test_a_demo_refuses_before_any_work(demo, bare, tmp_path):
 def test_cached_images_need_no_build_tools(bare, tmp_path, monkeypatch):
     monkeypatch.delenv("MOORAGE_CACHE", raising=False)
     monkeypatch.setenv("XDG_CACHE_HOME", bare["XDG_CACHE_HOME"])
-    for recipe in prerequisites.unbuilt(["moorage/keystone"]):
+    for recipe in prerequisites.unbuilt(["moorage/keystone:30.0.0-trixie"]):
         (prerequisites.default_cache() / recipe.folder_name / "root").mkdir(parents=True)
     assert failed(run_moorage(["doctor", "delegation", "-o", "json"], tmp_path, env=bare)).keys() == {"bwrap"}
     assert "mmdebstrap" in failed(run_moorage(["doctor", "cinder", "-o", "json"], tmp_path, env=bare))

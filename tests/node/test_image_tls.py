@@ -52,9 +52,11 @@ $new -subj /CN=server -keyout tls.key -out tls.crt -CA issuing.crt -CAkey issuin
 cat issuing.crt ca.crt >> tls.crt
 """
 BIND = """
-import contextlib, ldap, socket, ssl, threading
+import contextlib, ldap, socket, ssl, sys, threading
 
 server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+server.set_ciphers("DEFAULT:@SECLEVEL=0")
+server.minimum_version = server.maximum_version = ssl.TLSVersion[sys.argv[1]]
 server.load_cert_chain("tls.crt", "tls.key")
 listener = socket.create_server(("127.0.0.1", 1636))
 
@@ -75,7 +77,7 @@ def run(name, folder, *command):
     return subprocess.check_output([*sandbox, *command], text=True)
 
 
-@pytest.mark.parametrize("name", ["moorage/keystone", "moorage/cinder"])
+@pytest.mark.parametrize("name", ["moorage/keystone:30.0.0-trixie", "moorage/cinder"])
 def test_plain_private_ca_is_accepted_and_wrong_ones_are_not(name, tmp_path):
     run(name, tmp_path, "/bin/sh", "-ec", CERTIFICATES)
 
@@ -83,7 +85,7 @@ def test_plain_private_ca_is_accepted_and_wrong_ones_are_not(name, tmp_path):
     assert results.split() == ["accepted", "refused", "refused"] * 2
 
 
-@pytest.mark.parametrize("tag", ["30.0.0", pytest.param("30.0.0-bookworm", marks=pytest.mark.acceptance)])
+@pytest.mark.parametrize("tag", ["30.0.0-trixie", pytest.param("30.0.0", marks=pytest.mark.acceptance)])
 @pytest.mark.parametrize(("authority", "binds"), [("ca", True), ("issuing", True), ("sibling", False)])
 def test_directory_is_trusted_through_its_own_intermediate_ca(tag, authority, binds, tmp_path):
     name = f"moorage/keystone:{tag}"
@@ -95,4 +97,15 @@ def test_directory_is_trusted_through_its_own_intermediate_ca(tag, authority, bi
     found = project_all([AttachedBackend(backend, RenderInputs(secrets))])
     (tmp_path / "mounted.pem").write_bytes(found.files[found.paths.get("a-ca.pem", "a-ca.pem")])
 
-    assert ("cn=reader" in run(name, tmp_path, "/usr/bin/python3", "-c", BIND)) is binds
+    assert ("cn=reader" in run(name, tmp_path, "/usr/bin/python3", "-c", BIND, "TLSv1_3")) is binds
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize(("tag", "binds"), [("30.0.0", True), ("30.0.0-trixie", False)])
+@pytest.mark.parametrize(("protocol", "bits"), [("TLSv1", 2048), ("TLSv1_2", 1024)])
+def test_released_tag_still_reaches_an_old_directory(tag, binds, protocol, bits, tmp_path):
+    name = f"moorage/keystone:{tag}"
+    script = (CERTIFICATES + INTERMEDIATE).replace("ec -pkeyopt ec_paramgen_curve:P-256", f"rsa:{bits}")
+    run(name, tmp_path, "/bin/sh", "-ec", f"{script}cp ca.crt mounted.pem")
+
+    assert ("cn=reader" in run(name, tmp_path, "/usr/bin/python3", "-c", BIND, protocol)) is binds

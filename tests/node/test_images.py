@@ -43,7 +43,7 @@ def test_reference_splits_into_repository_and_tag(reference: str, parts: tuple[s
 
 def test_recipe_serves_only_its_tag_without_a_wildcard() -> None:
     keystone = load(KEYSTONE)
-    assert Recipe(("moorage/keystone",), KEYSTONE).serves("moorage/keystone:30.0.0", keystone)
+    assert Recipe(("moorage/keystone",), KEYSTONE).serves("moorage/keystone:30.0.0-trixie", keystone)
     assert not Recipe(("moorage/keystone",), KEYSTONE).serves("moorage/keystone:29.0.0", keystone)
     assert Recipe(("example/*:*",), KEYSTONE).serves("example/keystone:2026.2", keystone)
 
@@ -121,7 +121,9 @@ async def test_failed_build_reports_the_tools_output(tmp_path: Path, monkeypatch
         await Build(load(tmp_path), tmp_path / "w", lambda _: None).run()
 
 
-@pytest.mark.parametrize(("name", "folder"), [("keystone", "image"), ("keystone-federation-proxy-trixie", "sidecar")])
+@pytest.mark.parametrize(
+    ("name", "folder"), [("keystone-trixie", "image"), ("keystone-federation-proxy-trixie", "sidecar")]
+)
 def test_committed_containerfile_matches_the_recipe(name: str, folder: str) -> None:
     """Regenerate it with `make generate`."""
     assert (COMMITTED / name / "Containerfile").read_text() == containerfile(load(KEYSTONE.with_name(folder)))

@@ -21,7 +21,7 @@ from .conftest import QUICK, Machine, api_server
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
-IMAGE = "moorage/keystone:30.0.0"
+IMAGE = "moorage/keystone:30.0.0-trixie"
 KEYSTONE = Recipe(("moorage/keystone",), Path(moorage.__file__).parent / "keystone" / "service" / "image")
 CONFIG = """
 [database]

@@ -79,7 +79,7 @@ def test_an_inline_file_keeps_its_text_without_a_here_document(tmp_path):
 
 
 def test_base_is_chosen_by_suite(tmp_path):
-    _, calls = run_tool(tmp_path, "docker", "--base=own:{suite}", "mariadb", "cinder-ceph20", "keystone")
+    _, calls = run_tool(tmp_path, "docker", "--base=own:{suite}", "mariadb", "cinder-ceph20", "keystone-trixie")
     assert {call[2] for call in calls} == {"BASE=own:bookworm", "BASE=own:forky", "BASE=own:trixie"}
 
 

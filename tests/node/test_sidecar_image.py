@@ -38,7 +38,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
 FOLDER = Path(moorage.__file__).parent / "keystone" / "service"
 RECIPES = (
-    Recipe(("moorage/keystone",), FOLDER / "image"),
+    Recipe(("moorage/keystone:*",), FOLDER / "image"),
     Recipe(("moorage/keystone-federation-proxy",), FOLDER / "sidecar"),
 )
 BASE = """\

@@ -90,7 +90,7 @@ class Keystone:
 def image(packages: Path | None = None) -> RootFs:
     """The root filesystem of Keystone's image, or the one for an older release's `packages`. It is built on first use."""
     # Older releases need modules that Python 3.13 has removed.
-    recipe = RECIPE.parents[2] / "app/images/keystone-bookworm" if packages else RECIPE
+    recipe = RECIPE.parents[2] / "app/images/keystone" if packages else RECIPE
     store = ImageStore((Recipe(("moorage/keystone",), recipe),), default_cache(), report_progress=print)
     with ThreadPoolExecutor(1) as executor:  # a test's own loop may be running here
         return executor.submit(asyncio.run, store.prepare("moorage/keystone")).result()

@@ -79,7 +79,7 @@ def export(builder: Builder, tag: str) -> Path:
 def main() -> None:
     flags = os.environ.get("BUILD_FLAGS", "")
     builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()))
-    names = ["moorage", "keystone"] if os.environ.get("LDAP") else list(images())
+    names = ["moorage", "keystone", "keystone-trixie"] if os.environ.get("LDAP") else list(images())
     for suite in sorted({images()[name].suite for name in names}):
         build_base(builder, suite)
 

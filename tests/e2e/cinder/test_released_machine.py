@@ -88,7 +88,11 @@ async def test_tokens_and_volumes_survive(volumes):
         for name in ("mariadb", "rabbitmq"):
             await api.until(resources.DEPLOYMENTS, name, rolled_out)
 
+        await api.client.patch(KEYSTONE, api.key("keystone"), {"spec": {"image": {"tag": "30.0.0-trixie"}}})
+        await api.until(KEYSTONE, "keystone", lambda obj: obj["status"]["installedRelease"] == "30.0.0-trixie")
+
     await asyncio.to_thread(restart, machine)
     async with session(volumes.deployment) as api:
         await assert_intact(api, volumes, token, digest, "on-newer-servers")
         assert (await api.sql())("SELECT VERSION()").startswith("11.8.")
+        assert runs_on(machine, "moorage/keystone:30.0.0-trixie")

@@ -49,7 +49,7 @@ def test_each_tls_mode_verifies_as_documented(servers, tmp_path, server, mode, h
     instance = ServiceInstance(
         PROFILE, Ref("", "", Key("openstack", "keystone")), Image(repository="keystone"), settings
     )
-    image = asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare("moorage/keystone"))
+    image = asyncio.run(ImageStore(IMAGES, default_cache(), print).prepare("moorage/keystone:30.0.0-trixie"))
     sandbox = ["bwrap", "--ro-bind", image.root, "/", "--tmpfs", "/etc", "--ro-bind", "/etc/hosts", "/etc/hosts"]
     sandbox += ["--ro-bind", tmp_path, tls_directory(instance), "--dev", "/dev"]
     environment = {"PATH": "/usr/bin", "OS_DATABASE__CONNECTION": connection_url(instance, USER, database.password)}

@@ -75,14 +75,14 @@ async def test_upgrade_fails_no_request_and_a_downgrade_is_refused(moorage_up, d
         await api.until(KEYSTONE, "keystone", holds("Ready"))
         assert await api.revision() == 1
 
-        await declare(api, "30.0.0")
+        await declare(api, "30.0.0-trixie")
         at_contract, upgraded = await asyncio.gather(contract_begins(), api.until(KEYSTONE, "keystone", finished))
     print(f"{logins.total} logins, {validations.sent} validations")
     logins.assert_no_failures()
     assert (validations.failures, validations.sent > 10) == ([], True)
-    assert at_contract == {"30.0.0"}
+    assert at_contract == {"30.0.0-trixie"}
     assert list(dict.fromkeys(filter(None, phases))) == ["Expanding", "RollingUpdate", "Contracting"]
-    assert (upgraded["status"]["installedRelease"], await api.revision()) == ("30.0.0", 2)
+    assert (upgraded["status"]["installedRelease"], await api.revision()) == ("30.0.0-trixie", 2)
     assert await api.validates(token)
     with pytest.raises(ApiError, match=r"spec\.image\.tag.*cannot be downgraded"):
         await declare(api, keystone29.TAG)

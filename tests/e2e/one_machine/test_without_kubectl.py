@@ -40,7 +40,11 @@ def test_init_import_apply_logs_and_delete(moorage_up, tmp_path):
     moorage("wait", "KeystoneIdentityBackend", "crew", "-n", "openstack")
     assert "/v3" in moorage("logs", "KeystoneIdentityBackend", "crew", "-n", "openstack")
 
-    container = {"name": "main", "image": "moorage/keystone:30.0.0", "command": ["sh", "-c", "echo one; echo two"]}
+    container = {
+        "name": "main",
+        "image": "moorage/keystone:30.0.0-trixie",
+        "command": ["sh", "-c", "echo one; echo two"],
+    }
     job = {
         "apiVersion": "batch/v1",
         "kind": "Job",

@@ -24,10 +24,11 @@ from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.sources import MissingKeyring, debian_sources
 from moorage.node.images.store import default_cache, find_recipe, runs_replaced_build
 
+_KEYSTONE = "moorage/keystone:30.0.0-trixie"
 DEMO_IMAGES = {
-    "ldap": ("moorage/keystone",),
-    "cinder": ("moorage/keystone", "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0"),
-    "delegation": ("moorage/keystone",),
+    "ldap": (_KEYSTONE,),
+    "cinder": (_KEYSTONE, "moorage/cinder", "moorage/mariadb:11.8", "moorage/rabbitmq:4.0"),
+    "delegation": (_KEYSTONE,),
 }
 CEPH_20_IMAGES = tuple(name.replace("/cinder", "/cinder:29.0.0-ceph20") for name in DEMO_IMAGES["cinder"])
 _DEMO_PROGRAMS = {

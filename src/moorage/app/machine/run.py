@@ -56,11 +56,11 @@ IMAGES = (
     Recipe(("moorage/haproxy",), _IMAGES / "haproxy"),
     Recipe(("moorage/mariadb",), _IMAGES / "mariadb"),
     Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq"),
-    Recipe(("moorage/keystone",), _SERVICE / "image"),
+    Recipe(("moorage/keystone",), _IMAGES / "keystone"),
     Recipe(("moorage/keystone-federation-proxy",), _IMAGES / "keystone-federation-proxy"),
     # A reference without a tag gets the first recipe of its name, so further tags come last.
     Recipe(("moorage/cinder",), _IMAGES / "cinder-ceph20"),
-    Recipe(("moorage/keystone",), _IMAGES / "keystone-bookworm"),
+    Recipe(("moorage/keystone",), _SERVICE / "image"),
     Recipe(("moorage/mariadb",), _IMAGES / "mariadb-11.8"),
     Recipe(("moorage/rabbitmq",), _IMAGES / "rabbitmq-4.0"),
     Recipe(("moorage/keystone-federation-proxy",), _SERVICE / "sidecar"),
