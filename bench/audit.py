@@ -60,7 +60,7 @@ def scaling_rows(
             *ratio.sides("ms"),
             str(ratio),
             f"<= {CPU_GOAL} x",
-            ratio.median <= CPU_GOAL,
+            ratio.at_most(CPU_GOAL),
             {"CPU": cpu},
         ),
         Row(

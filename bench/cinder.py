@@ -66,7 +66,7 @@ def measure(plan: Plan) -> list[Row]:
         ratio = paired(high.samples, low.samples)
         label = f"operator CPU per Cinder backend, {phase}, at {many} backends against {few}"
         raw = {"ratio": ratio, f"{many} backends": high, f"{few} backends": low}
-        return Row(label, *ratio.sides("ms"), str(ratio), f"<= {MAX_GROWTH} x", ratio.median <= MAX_GROWTH, raw)
+        return Row(label, *ratio.sides("ms"), str(ratio), f"<= {MAX_GROWTH} x", ratio.at_most(MAX_GROWTH), raw)
 
     return [
         Row(

@@ -108,7 +108,7 @@ async def compare(plan: Plan, title: str, ours: Measurement, peer: Measurement, 
 
     ratio = paired(our_rates, peer_rates)
     raw = {"ours": spread(our_rates, "/s"), "peer": spread(peer_rates, "/s")}
-    goal_text, met = (f">= {format_number(goal)} x", ratio.median >= goal) if goal else ("-", None)
+    goal_text, met = (f">= {format_number(goal)} x", ratio.at_least(goal)) if goal else ("-", None)
     return Row(title, *ratio.sides("/s"), str(ratio), goal_text, met, raw)
 
 

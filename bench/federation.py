@@ -135,7 +135,7 @@ def _row(plan: Plan, deployment: Deployment, comparison: Comparison) -> Row:
         *ratio.sides("/s"),
         str(ratio),
         f">= {comparison.goal} x" if comparison.goal else "-",
-        ratio.median >= comparison.goal if comparison.goal else None,
+        ratio.at_least(comparison.goal) if comparison.goal else None,
         raw,
     )
 

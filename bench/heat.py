@@ -34,7 +34,7 @@ def measure(plan: Plan) -> list[Row]:
     ours, peer, ratio = spread(grant, "s"), spread(trust, "s"), paired(grant, trust)
     raw = {"grant": ours, "trust": peer, "ratio": ratio}
     return [
-        Row("Heat scale-up, against a trust", *ratio.sides("s"), str(ratio), "<= 1 x", ratio.median <= 1, raw),
+        Row("Heat scale-up, against a trust", *ratio.sides("s"), str(ratio), "<= 1 x", ratio.at_most(1), raw),
         Row("Redemptions per Heat scale-up", f"{each:g}", "-", f"{each:g}", "1", each == 1),
     ]
 

@@ -202,7 +202,7 @@ async def redemptions(plan: Plan, release: Path, title: str, **our_sections: dic
         pairs = [await asyncio.gather(*(side() for side in sides)) for _ in range(plan.repetitions)]
 
     ratio = paired(*zip(*pairs, strict=True))
-    return Row(title, *ratio.sides("/s"), str(ratio), ">= 0.95 x", ratio.median >= 0.95)
+    return Row(title, *ratio.sides("/s"), str(ratio), ">= 0.95 x", ratio.at_least(0.95))
 
 
 def _p95(times: Sequence[float]) -> float:
@@ -212,4 +212,4 @@ def _p95(times: Sequence[float]) -> float:
 def time_row(title: str, ours: Sequence[float], peer: Sequence[float], unit: str, goal: float) -> Row:
     ratio = paired(ours, peer)
     raw = {"ours": spread(ours, unit), "peer": spread(peer, unit)}
-    return Row(title, *ratio.sides(unit), str(ratio), f"<= {goal} x", ratio.median <= goal, raw)
+    return Row(title, *ratio.sides(unit), str(ratio), f"<= {goal} x", ratio.at_most(goal), raw)

@@ -65,7 +65,7 @@ def measure(plan: Plan) -> list[Row]:
             *ratio.sides("ms"),
             str(ratio),
             f"<= {CPU_GOAL} x",
-            ratio.median <= CPU_GOAL,
+            ratio.at_most(CPU_GOAL),
             {"CPU": cpu},
         ),
     ]

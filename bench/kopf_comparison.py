@@ -82,7 +82,7 @@ def row(plan: Plan, comparison: Comparison, count: int, repetition: Repetition) 
     raw = {"ratio": ratio} | {f"{side} Ready/CPU-s": spread(rates[side]) for side in SIDES}
     label = f"{count} {comparison.plural} Ready, per CPU-second of the operator"
     return Row(
-        label, *ratio.sides("/CPU-s"), str(ratio), f">= {comparison.goal} x", ratio.median >= comparison.goal, raw
+        label, *ratio.sides("/CPU-s"), str(ratio), f">= {comparison.goal} x", ratio.at_least(comparison.goal), raw
     )
 
 

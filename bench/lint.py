@@ -50,7 +50,7 @@ def measure(plan: Plan) -> list[Row]:
         ratio = paired(large.samples, small.samples)
         label = f"moorage lint of {10 * few} {title} in one namespace against {few}, CPU"
         raw = {f"{few} documents": small, f"{10 * few} documents": large}
-        rows.append(Row(label, *ratio.sides("ms"), str(ratio), f"<= {GOAL} x", ratio.median <= GOAL, raw))
+        rows.append(Row(label, *ratio.sides("ms"), str(ratio), f"<= {GOAL} x", ratio.at_most(GOAL), raw))
     return rows
 
 

@@ -86,7 +86,7 @@ def measure(plan: Plan) -> list[Row]:
 
 def _row(label: str, unit: str, ours: list[float], baseline: list[float], goal: float | None) -> Row:
     ratio = paired(ours, baseline)
-    met = None if goal is None else ratio.median <= goal
+    met = None if goal is None else ratio.at_most(goal)
     return Row(
         label, *ratio.sides(unit), str(ratio), f"<= {goal} x" if goal else "-", met, {"ours": spread(ours, unit)}
     )

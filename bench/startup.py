@@ -74,9 +74,7 @@ def _release_rows(plan: Plan, environment: dict[str, str]) -> list[Row]:
             _, *pairs = [[timed((*moorage, *words), side)[1] for side in sides] for _ in range(plan.repetitions + 1)]
             ratio = paired(*zip(*pairs, strict=True))
             label = f"moorage {words[0]} against 0.5.0, CPU"
-            rows.append(
-                Row(label, *ratio.sides("ms"), str(ratio), f"<= {RELEASE_GOAL} x", ratio.median <= RELEASE_GOAL)
-            )
+            rows.append(Row(label, *ratio.sides("ms"), str(ratio), f"<= {RELEASE_GOAL} x", ratio.at_most(RELEASE_GOAL)))
     finally:
         timed((*moorage, "down", f"--data={data}"), environment)
     return rows

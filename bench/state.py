@@ -58,7 +58,7 @@ def _measure(plan: Plan, ownership: str) -> list[Row]:
 
 def _row(title: str, goal: float, pairs: list[tuple[float, float]]) -> Row:
     ratio = paired(*zip(*pairs, strict=True))
-    return Row(f"{title}, CPU", *ratio.sides("ms"), str(ratio), f"<= {goal} x", ratio.median <= goal)
+    return Row(f"{title}, CPU", *ratio.sides("ms"), str(ratio), f"<= {goal} x", ratio.at_most(goal))
 
 
 async def _run(groups: int, folder: Path, cache: Path, ownership: str) -> _Cost:

@@ -44,7 +44,7 @@ def measure(plan: Plan) -> list[Row]:
 
         ratio = paired(*zip(*pairs, strict=True))
         title = f"steady CPU with {count} {label}, against 0.4.0"
-        met = ratio.median <= MAX_GROWTH
+        met = ratio.at_most(MAX_GROWTH)
         rows.append(Row(title, *ratio.sides("%"), str(ratio), f"<= {MAX_GROWTH} x", met, {"ratio": ratio}))
     return rows
 

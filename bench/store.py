@@ -51,7 +51,7 @@ def creates(plan: Plan) -> list[Row]:
 
 
 def _row(label: str, unit: str, ratio: Ratio, raw: Any, goal: float | None = 1.3) -> Row:
-    met = None if goal is None else ratio.median >= goal
+    met = None if goal is None else ratio.at_least(goal)
     return Row(label, *ratio.sides(unit), str(ratio), f">= {goal} x" if goal else "-", met, raw)
 
 

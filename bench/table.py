@@ -38,14 +38,28 @@ class Ratio(Spread):
     def median(self) -> float:
         return self.ours / self.peer
 
+    @property
+    def bounds(self) -> tuple[float, float]:
+        """The quartiles, or the extremes if there are too few pairs."""
+        values = self.samples if len(self.samples) < 5 else statistics.quantiles(self.samples, method="inclusive")
+        return min(values), max(values)
+
+    def at_least(self, goal: float) -> bool:
+        """A goal of beating the baseline also needs a range that excludes 1."""
+        return self.median >= goal and (goal < 1 or min(self.bounds) > 1)
+
+    def at_most(self, goal: float) -> bool:
+        """Like `at_least`, for a cost."""
+        return self.median <= goal and (goal > 1 or max(self.bounds) < 1)
+
     def __str__(self) -> str:
-        """Follow the median with the quartiles, or with the extremes if there are too few pairs."""
         text = f"{format_number(self.median)} x"
         if len(self.samples) == 1:
             return text
 
-        bounds = self.samples if len(self.samples) < 5 else statistics.quantiles(self.samples, method="inclusive")
-        return f"{text} ({format_number(min(bounds))} to {format_number(max(bounds))})"
+        low, high = self.bounds
+        note = ": no clear difference" if low <= 1 <= high else ""
+        return f"{text} ({format_number(low)} to {format_number(high)}{note})"
 
     def sides(self, unit: str) -> tuple[str, str]:
         """Format both figures for the columns of a row."""

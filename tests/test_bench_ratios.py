@@ -1,0 +1,20 @@
+"""A benchmark claims no advantage that its noise could explain."""
+
+import pytest
+from bench.table import paired
+
+
+@pytest.mark.parametrize(("rates", "is_faster"), [((0.9, 1.6, 1.8), False), ((1.1, 1.6, 1.8), True)])
+def test_advantage_needs_a_range_without_one(rates, is_faster):
+    rate, cost = paired(rates, (1, 1, 1)), paired((1, 1, 1), rates)
+
+    assert rate.at_least(1.5) is is_faster
+    assert cost.at_most(1) is is_faster
+    assert ("no clear difference" not in str(rate)) is is_faster
+
+
+def test_tolerance_is_judged_by_the_median():
+    ratio = paired((0.9, 1, 1.2), (1, 1, 1))
+
+    assert ratio.at_least(0.95)
+    assert ratio.at_most(1.1)
