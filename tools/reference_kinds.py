@@ -136,6 +136,7 @@ def _fields(node: dict[str, Any], path: str, links: dict[str, str], rules: Itera
     """Describe an object, and then the objects in it. `links` locates the table of each shape, so that none repeats."""
     nested = {}
     bookkeeping = []
+    shared_limits = _shared_limits(node)
     yield "| Field | Type | Description |\n|---|---|---|"
     for name, child in node["properties"].items():
         if name in _BOOKKEEPING.get(path, ()):
@@ -147,8 +148,11 @@ def _fields(node: dict[str, Any], path: str, links: dict[str, str], rules: Itera
             child_path = f"{path}.{name}{'[]' if 'items' in child else ''}"
             links[shape] = f"#{_anchor(child_path)}"
             nested[child_path] = _element(child)
-        yield _row(name, child, links.get(shape), is_required=name in node.get("required", ()))
+        yield _row(name, child, links.get(shape), shared_limits, is_required=name in node.get("required", ()))
     yield ""
+
+    for limit in shared_limits:
+        yield f"{limit.replace(':', ' (each field):', 1)}\n"
 
     if bookkeeping:
         yield f"Bookkeeping fields: {', '.join(bookkeeping)}\n"
@@ -177,7 +181,7 @@ def _anchor(heading: str) -> str:
     return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
 
 
-def _row(name: str, node: dict[str, Any], link: str | None, *, is_required: bool) -> str:
+def _row(name: str, node: dict[str, Any], link: str | None, shared_limits: list[str], *, is_required: bool) -> str:
     type_ = f"[{type_name(node)}]({link})" if link else type_name(node)
     if is_required:
         type_ += ", **required**"
@@ -186,7 +190,8 @@ def _row(name: str, node: dict[str, Any], link: str | None, *, is_required: bool
     lines = [_text(node.get("description", ""))]
     if "default" in node:
         lines.append(f"Default: `{json.dumps(node['default'])}`")
-    lines += [*_limits(node, ""), *_limits(items, " (each item)")]
+    lines += [limit for limit in _limits(node, "") if limit not in shared_limits]
+    lines += _limits(items, " (each item)")
 
     shared_rules = _rules_by_shape().get(_shape(_element(node)), ())
     rules = [rule for rule in (*_rules(node), *_rules(items)) if rule not in shared_rules]
@@ -205,6 +210,12 @@ def _limits(node: dict[str, Any], scope: str) -> Iterator[str]:
         yield f"Limits{scope}: {', '.join(bounds)}"
 
 
+def _shared_limits(node: dict[str, Any]) -> list[str]:
+    """Find the limits that all fields of a table have. They are listed once, below it."""
+    first, *others = (list(_limits(child, "")) for child in node["properties"].values())
+    return [limit for limit in first if others and all(limit in limits for limits in others)]
+
+
 def _patterns(node: dict[str, Any]) -> Iterator[str]:
     """List patterns outside the table, where MkDocs and Git hosts disagree on how to escape a `|` in code."""
     fields: dict[str, list[str]] = {}
@@ -213,7 +224,8 @@ def _patterns(node: dict[str, Any]) -> Iterator[str]:
             fields.setdefault(pattern, []).append(f"`{name}`")
 
     for pattern, names in fields.items():
-        yield f"- Pattern of {', '.join(names)}: `{pattern}`\n"
+        subject = "each field" if 1 < len(names) == len(node["properties"]) else ", ".join(names)
+        yield f"- Pattern of {subject}: `{pattern}`\n"
 
 
 def _rules(node: dict[str, Any]) -> Iterator[str]:
