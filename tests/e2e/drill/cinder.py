@@ -63,12 +63,14 @@ def _set_broker_password(site, password):
     site.broker.control("change_password", "openstack", password)
 
 
-def set_service_password(site, password):
+async def set_service_password_at(url, password):
+    admin = await log_in_as_admin(url)
+    await admin.call("PATCH", f"/users/{await admin.find('users', 'name=cinder')}", {"user": {"password": password}})
+
+
+def _set_service_password(site, password):
     async def change(api):
-        admin = await log_in_as_admin(await api.url())
-        await admin.call(
-            "PATCH", f"/users/{await admin.find('users', 'name=cinder')}", {"user": {"password": password}}
-        )
+        await set_service_password_at(await api.url(), password)
 
     site.call(change)
 
@@ -175,7 +177,7 @@ _STAYS_OPEN = "open connections outlive a changed password, so the row of the ho
 ROWS = (
     _password_row("spec.messaging.secretRef", "cinder-broker", _set_broker_password, "é", _STAYS_OPEN, in_ci=("typo",)),
     _password_row(
-        "spec.serviceUser.secretRef", "cinder-service-user", set_service_password, "/\\$é", _service_role_removed
+        "spec.serviceUser.secretRef", "cinder-service-user", _set_service_password, "/\\$é", _service_role_removed
     ),
     _password_row("spec.database.secretRef", "cinder-db", _set_database_password, "/", _STAYS_OPEN),
     _cinder_row("spec.database.host", lambda site: free_address(site.database.port), _database_stopped),

@@ -1,11 +1,15 @@
 """The health drill for Cinder and its backends."""
 
+import asyncio
+
 import pytest
 from tests.cinder.harness import CINDER
 from tests.e2e.cloud import KEYSTONE
 from tests.real.process import poll
 
-from .cinder import ROWS, set_service_password
+from moorage.kube.resources import PODS
+
+from .cinder import ROWS, set_service_password_at
 from .cinder_site import cinder_site
 from .drill import exercises, status_of
 
@@ -45,12 +49,23 @@ def lockout_policy(site):
     declare(None)
 
 
+def change_password_between_probes(site, password):
+    """A probe that had already logged in would make Cinder try the old password, as any user's request does."""
+    labels = "app.kubernetes.io/name=keystone,app.kubernetes.io/component=api"
+    pods = site.call(lambda api: api.client.list(PODS, api.namespace, labels=labels)).items
+    [address] = [pod["status"]["podIP"] for pod in pods if "deletionTimestamp" not in pod["metadata"]]
+
+    site.machine.kill()
+    asyncio.run(set_service_password_at(f"http://{address}:5000/v3", password))
+    site.machine.start()
+
+
 @pytest.mark.acceptance
 def test_probes_do_not_lock_the_service_user_through_restarts(site, lockout_policy):
     def refusals():
         return status_of(site, "Cinder", "cinder")["health"].get("refusals")
 
-    set_service_password(site, "changed in Keystone")
+    change_password_between_probes(site, "changed in Keystone")
     poll(refusals, what="the refusal is stored", limit=60, interval=1)
     first = refusals()
 
