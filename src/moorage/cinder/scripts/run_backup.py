@@ -1,10 +1,14 @@
-"""Run cinder-backup so that backups and restores keep a volume's size, and a stopped service counts as down."""
+"""Run cinder-backup so that backups and restores keep a volume's size, and the schedulers know its state."""
 
 from __future__ import annotations
 
 import sys
+import time
 from importlib import import_module
 from typing import IO, Any
+
+DRIVER_WAIT = 20
+"""Seconds. The service then starts without its driver, and sends no heartbeat."""
 
 
 def open_without_truncating(path: str, mode: str = "r") -> IO[Any]:
@@ -13,6 +17,23 @@ def open_without_truncating(path: str, mode: str = "r") -> IO[Any]:
     It then skips zeros, and whatever lies beyond the backup. The volume would end after its last byte of data.
     """
     return open(path, "r+b" if mode == "wb" else mode)
+
+
+def await_driver_at_start(manager: Any) -> None:
+    """Cinder sets up its driver in the background, so its first report can tell the schedulers that it is down.
+
+    They would fail every backup until the next report, although the service has a heartbeat.
+    """
+    start_setup = manager.setup_backup_backend
+
+    def setup_backup_backend(self: Any, context: Any) -> None:
+        start_setup(self, context)
+
+        deadline = time.monotonic() + DRIVER_WAIT
+        while not self.is_working() and time.monotonic() < deadline:
+            time.sleep(0.1)
+
+    manager.setup_backup_backend = setup_backup_backend
 
 
 def report_stopped(conf: Any) -> None:
@@ -28,7 +49,9 @@ if __name__ == "__main__":
     # The manager reads options and object types while it is imported.
     backup.objects.register_all()
     backup.CONF(sys.argv[1:], project="cinder")
-    vars(import_module("cinder.backup.manager"))["open"] = open_without_truncating
+    manager = import_module("cinder.backup.manager")
+    vars(manager)["open"] = open_without_truncating
+    await_driver_at_start(manager.BackupManager)
     import_module("broker_guards").guard_broker()
     import_module("database_guards").guard_database()
     import_module("size_guards").guard_backup_driver()
