@@ -97,6 +97,11 @@ def test_nfs_driver_refuses_an_outdated_size(outcomes):
     }
 
 
+@pytest.mark.parametrize(("mode", "is_up"), [("guarded", True), ("unguarded", False)])
+def test_first_report_of_a_backup_service(outcomes, mode, is_up):
+    assert outcomes(mode, "backup_start.py") == {"slow driver": is_up, "broken driver": False}
+
+
 def test_guarded_deletion_frees_sources(outcomes):
     assert outcomes("guarded", "deleted_clones.py") == {
         "source first": [3, 2, 0],
