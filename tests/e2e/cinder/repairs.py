@@ -145,7 +145,9 @@ async def check(site, name):
         shell(site.volumes, CINDER_MANAGE + command + fault.confirmation, OS_CLOUD="another")
 
         def is_clear():
-            return not findings_about(site.volumes, fault.subject, "--compare-storage", "--stuck-after=1ms")
+            """An NFS pool's free space is that of the host's disk, which no repair changes."""
+            found = findings_about(site.volumes, fault.subject, "--compare-storage", "--stuck-after=1ms")
+            return {item["id"] for item in found} <= {"pool-nearly-full"}
 
         poll(is_clear, what="the finding clears", limit=90)
         assert before
