@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -65,9 +66,9 @@ def release_image(release: str) -> Image:
 
 
 def export(builder: Builder, tag: str) -> Path:
-    """Write the image as an archive named after its ID, unless that exists."""
+    """Write the image as an archive named after its tag and ID, unless that exists."""
     identifier = builder.run("inspect", "--type", "image", "--format", "{{.FromImageID}}", tag).strip()
-    archive = HOME / "images" / f"{identifier}.tar"
+    archive = HOME / "images" / f"{re.sub('[/:]', '-', tag)}-{identifier}.tar"
     if not archive.exists():
         partial = archive.with_suffix(".partial")
         partial.unlink(missing_ok=True)
