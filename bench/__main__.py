@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import pickle
 import shutil
 import signal
 import sys
@@ -48,6 +49,8 @@ BENCHMARKS = {
     "heat": "a scale-up by real Heat under a grant, compared with a trust",
 }
 """Benchmark name -> summary. Each is a module of this package with a `measure` function."""
+SAVED = report.ROOT / ".tools/bench"
+"""The results of each benchmark that the latest run completed."""
 
 
 def main() -> None:
@@ -59,21 +62,36 @@ def main() -> None:
         sys.stdout.write(f"\n{plain(commits.compare(args.against, args.benchmarks, plan, args.scratch))}\n")
         return
 
+    if not args.resume:
+        shutil.rmtree(SAVED, ignore_errors=True)
+    SAVED.mkdir(parents=True, exist_ok=True)
+
     rows: dict[str, list[Row]] = {}
     failed: list[str] = []
     for name in args.benchmarks or BENCHMARKS:
         try:
-            rows[name] = _run(name, plan, args.scratch)
+            rows[name] = _resume(name, plan, args.scratch) if args.resume else _run(name, plan, args.scratch)
         except Exception:  # noqa: BLE001  the other benchmarks still run
             traceback.print_exc()
             failed.append(name)
     sys.stdout.write(f"\n{plain([row for results in rows.values() for row in results])}\n")
     if failed:
-        sys.exit(f"failed: {', '.join(failed)}; docs/benchmarks.md is unchanged")
+        sys.exit(f"failed: {', '.join(failed)}; docs/benchmarks.md is unchanged. Add --resume to repeat only these")
     if args.figures:
         commits.write_figures(args.figures, [row for results in rows.values() for row in results])
     elif args.write or (not args.benchmarks and args.scale == 1):
         sys.stdout.write(f"\nwritten to {' and '.join(map(str, report.write(rows)))}\n")
+
+
+def _resume(name: str, plan: Plan, scratch: str) -> list[Row]:
+    saved = _saved(name, plan)
+    if saved.exists():
+        return pickle.loads(saved.read_bytes())
+    return _run(name, plan, scratch)
+
+
+def _saved(name: str, plan: Plan) -> Path:
+    return SAVED / f"{name}-{plan.seconds}-{plan.repetitions}-{plan.scale}.pickle"
 
 
 def _run(name: str, plan: Plan, scratch: str) -> list[Row]:
@@ -84,6 +102,8 @@ def _run(name: str, plan: Plan, scratch: str) -> list[Row]:
         results: list[Row] = import_module(f"bench.{name}").measure(replace(plan, folder=folder))
     finally:
         shutil.rmtree(folder, ignore_errors=True)
+
+    _saved(name, plan).write_bytes(pickle.dumps(results))
     sys.stderr.write(f"{ranges(results)}\n{name}: {time.monotonic() - started:.0f} s\n\n")
     return results
 
@@ -111,6 +131,7 @@ def _arguments() -> argparse.Namespace:
         "--peer-command", default="", help="starts the kopf operator; {namespace} and {file} are filled in"
     )
     parser.add_argument("--write", action="store_true", help="write docs/benchmarks.md even after a partial run")
+    parser.add_argument("--resume", action="store_true", help="continue the latest run, if it failed or was stopped")
     parser.add_argument("--against", metavar="COMMIT", help="compare the working tree's source with that of a commit")
     parser.add_argument("--figures", type=Path, metavar="FILE", help="write the median of each figure as JSON")
 

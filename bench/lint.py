@@ -45,7 +45,7 @@ def measure(plan: Plan) -> list[Row]:
     for title in KINDS:
         commands = [_command(title, count, plan.folder) for count in (1, few, 10 * few)]
         timed(commands.pop(0), environment)  # writes bytecode
-        pairs = [[timed(command, environment)[1] for command in commands] for _ in range(plan.repetitions)]
+        pairs = [[timed(command, environment)[1] for command in commands] for _ in range(plan.long_repetitions)]
         small, large = (spread([pair[at] for pair in pairs], "ms") for at in (0, 1))
         ratio = paired(large.samples, small.samples)
         label = f"moorage lint of {10 * few} {title} in one namespace against {few}, CPU"
