@@ -154,7 +154,7 @@ def _merge(paths: Sequence[Path], *, explicit: bool) -> tuple[_Merged, str]:
         fix = (
             ""
             if explicit
-            else "Name another with --kubeconfig or KUBECONFIG, such as the one that `moorage up --detach` prints"
+            else "Start a machine with `moorage up --detach`, or name a kubeconfig with --kubeconfig or KUBECONFIG"
         )
         raise InputError(files, "kubeconfig not found", fix)
     merged = _Merged()
