@@ -12,17 +12,18 @@ import aiohttp
 import pytest
 from tests.compatibility.archives import unpack
 from tests.compatibility.interface import RELEASES
-from tests.real import keystone
 from tests.real.process import Command
 from tests.waiting import until
 
 from moorage.apiserver import Server
 from moorage.app.backup.restore import restore_backup
+from moorage.app.machine.run import IMAGES
 from moorage.core.meta import JsonObject, key_of
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
+from moorage.node.images.store import ImageStore, default_cache
 
 RECORDED = (*RELEASES, *(f"{release}-backup" for release in RELEASES[1:]))  # 0.1.0 had no backups
 SERVED_IN_CI = (RELEASES[0], RELEASES[-1])
@@ -62,8 +63,15 @@ async def test_objects_and_keys_are_intact(data: Path, expected: JsonObject) -> 
 
 
 @pytest.fixture
-def _up(data: Path) -> Iterator[None]:
-    keystone.image()  # on a new machine, building it takes longer than the test waits for Keystone
+async def _image(expected: JsonObject) -> None:
+    """On a new machine, building the recorded image takes longer than the test waits for Keystone."""
+    [keystone] = expected["objects"]["Keystone"]
+    image = keystone["spec"]["image"]
+    await ImageStore(IMAGES, default_cache(), print).prepare(f"{image['repository']}:{image['tag']}")
+
+
+@pytest.fixture
+def _up(data: Path, _image: None) -> Iterator[None]:
     argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(data)]
     process = Command("up", argv, data.parent, stop_signal=signal.SIGINT).start()
     process.stop_limit = 90.0
