@@ -144,6 +144,14 @@ async def test_misspelt_name_holds_only_the_assignment_that_it_replaces(env, typ
     assert granted(env) == set()
 
 
+@pytest.mark.parametrize(("typo", "name"), [("group", "staf"), ("role", "membre"), ("project", "absent")])
+async def test_hold_names_the_misspelt_word_first(env, typo, name):
+    await declare(env, MISSPELT[typo])
+
+    first_quoted = held_change_of(await env.get()).message.split("'")[1]
+    assert first_quoted == name
+
+
 @every_kind
 async def test_suspected_typo_stays_held_until_its_entry_is_removed(env):
     await declare(env, MISSPELT["group"])

@@ -28,5 +28,5 @@ def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_c
     who = "it" if paused is obj else f"{paused['kind']} {key.name}"
     effect = "its deletion waits" if is_terminating(obj) else "nothing is checked, repaired or rotated"
     namespace = f" -n {key.namespace}" if key.namespace else ""
-    resume = "" if is_command else f" or, on a cluster, run `moorage resume {paused['kind']}/{key.name}{namespace}`"
+    resume = "" if is_command else f" or run `moorage resume {paused['kind']}/{key.name}{namespace}`"
     return f"{who} is paused, so {effect}; to continue, remove the annotation {PAUSE}{resume}"

@@ -46,10 +46,11 @@ def suspected_typo(state: BackendState) -> HeldChange | None:
         return None
 
     revision = _revision(held)
+    new_names = list(dict.fromkeys(_new_name(assignment, entry) for assignment, entry in held.items()))
+    kept = list(dict.fromkeys(held.values()))
     message = (
-        f"the old access remains: {join_limited([*dict.fromkeys(held.values())], _SHOWN)}. Its replacement in"
-        f" spec.groups names something that does not exist: {join_limited([*held], _SHOWN)}. Correct or remove that"
-        f" entry"
+        f"Keystone finds no match for the entry with {join_limited(new_names, _SHOWN)}. Until you correct or remove"
+        f" it, the old access remains: {join_limited(kept, _SHOWN)}"
     )
     return HeldChange(SUSPECTED_TYPO, revision, message, ("spec.groups",), _pairs(held), rejects=revision)
 
@@ -75,6 +76,17 @@ def replacements(state: BackendState) -> dict[Assignment, Entry]:
             replaced[assignment] = entry
 
     return replaced
+
+
+def _new_name(assignment: Assignment, replaced: Entry) -> str:
+    group, role, place = assignment.names
+    old_group, old_role, _ = replaced.names
+
+    if group != old_group:
+        return f"group {assignment.group!r}"
+    if role != old_role:
+        return f"role {role!r}"
+    return f"{place} of domain {assignment.project.domain!r}" if assignment.project else place
 
 
 def _removed(state: BackendState) -> list[Entry]:
