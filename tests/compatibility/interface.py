@@ -18,7 +18,7 @@ from moorage.delegation.config import section_models
 from moorage.keystone.audit import findings as keystone_findings
 from moorage.runtime.metrics import Metrics
 
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f")
 ROOT = Path(__file__).parents[2]
 
 

@@ -1,6 +1,6 @@
-"""Record a delegation store, audit log and backup as an earlier commit writes them.
+"""Record a delegation store, audit log and backup as a commit of 0.6.0 or later writes them.
 
-    .venv/bin/python -m tests.compatibility.record_delegation 1aa9512
+    .venv/bin/python -m tests.compatibility.record_delegation COMMIT
 
 The archive holds `service/`, `backup` and `expected.json`, the records as that commit served them. It holds no
 certificates, which would expire. Its keys are generated for the fixture and protect nothing.
@@ -36,6 +36,7 @@ async def before_backup(service):
     grants = {name: await service.grant(ALICE, description=name) for name in ("kept", "deleted", "demoted")}
     grants |= {name: await service.grant(ALICE, name) for name in ("narrowed", "suspended", "removed")}
     grants["expiring"] = await service.grant(ALICE, roles=[{"name": "reader"}], expires_at="8000-01-01T00:00:00Z")
+    grants["limited"] = await service.grant(ALICE, services=["image"])
     claims = await validate(service.ctx, (await service.redeem(grants["kept"])).token, None)
     keys = {name: await credentials.create_credential(service.ctx, claims) for name in ("kept", "deleted")}
     await create_backup(service.ctx.config, Path("backup"))

@@ -54,8 +54,14 @@ async def assert_serves(service, expected, *changed):
     added = {"paused_reason", "grantee_name", "grantor_name", "project_name"} - expected["grants"][0].keys()
     assert without(grants, "links", *added, *changed) == without(expected["grants"], "links", *changed)
     assert (await service.admin("GET", "clients"))["oauth2_clients"] == expected["clients"]
+
+    grant_ids = dict(expected["grant_ids"])
+    if limited := grant_ids.pop("limited", None):  # limits began with 0.6.0
+        response = await service.redeem({"id": limited, "domain_id": "default"})
+        assert response.claims["aud"] == ["openstack-apis:default:image"]
+
     results = {}
-    for name, id in expected["grant_ids"].items():
+    for name, id in grant_ids.items():
         svid = spiffe_id(name if name in ("narrowed", "suspended", "removed") else "heat")
         response = await service.redeem({"id": id, "domain_id": "default"}, svid=svid)
         results[name] = response.body.get("scope") or response.body["error"]

@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import re
 import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -44,7 +45,9 @@ class RecordingShell:
             return
 
         self.record(command)
-        if f"{command} ".startswith(HAS_JSON) and " -o " not in command:
+
+        without_variables = re.sub(r"^(\w+=\S+ )*", "", command)
+        if f"{without_variables} ".startswith(HAS_JSON) and " -o " not in command:
             self.record(f"{command} -o json")
 
     def record(self, command):

@@ -23,7 +23,7 @@ AFTER_EACH_APPLY = ("status", "get keystones -A", "get idbackend -A", "lint --st
 EXISTING_CLOUD = ("Preview a change", "2. Attach the directory", "Preview a change", "4. Detach")
 LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso")
 FAILURES_IN_THE_PAGES = [
-    ("moorage keystone audit --os-cloud NAME", 1),
+    ("OS_CLIENT_CONFIG_FILE=~/moorage-clouds.yaml moorage keystone audit --os-cloud moorage", 1),
     ("moorage keystone explain-login zoidberg", 1),
     ("moorage apply --wait -f ~/cloud", 1),
     ("moorage status", 1),
@@ -31,10 +31,7 @@ FAILURES_IN_THE_PAGES = [
     ("moorage apply -f cloud --os-cloud production --state cloud.state --out files", 1),
 ]
 """Every other command must succeed with the old wheel, because two broken runs would also be equal."""
-CORRECTED_RESULTS = [
-    # A second run offered to enable a user whom it had not disabled.
-    "moorage keystone offboard sam --domain Default --os-cloud moorage --yes -o json: .undo[0] is missing",
-]
+CORRECTED_RESULTS = []
 """Each needs an entry in the changelog."""
 
 
@@ -79,20 +76,15 @@ def failures(shell):
 
 
 def save_clouds(shell):
-    """Give the machine's Keystone the names that the pages use for the reader's own cloud."""
+    """Give the machine's Keystone the name that the pages use for the reader's own cloud."""
     [cloud] = yaml.safe_load(shell.run("moorage keystone credentials").stdout)["clouds"].values()
-    (shell.home / "clouds.yaml").write_text(json.dumps({"clouds": {"NAME": cloud, "production": cloud}}))
+    (shell.home / "clouds.yaml").write_text(json.dumps({"clouds": {"production": cloud}}))
 
 
 def follow(shell, written, directory):
     for command in written:
-        if "--os-cloud NAME" in command:
-            save_clouds(shell)
-
         shell.paste(command)
 
-        if command == "moorage up --detach":  # after a restart, 0.5.0 can return before Keystone is Ready
-            shell.record("moorage reconcile Keystone/keystone -n openstack --wait")
         if command.startswith("moorage init ldap"):
             fill_in_directory(shell.home / "cloud/ldap-corp.yaml", directory.url)
         if command.startswith("moorage apply"):
@@ -102,6 +94,7 @@ def follow(shell, written, directory):
 
 def attach_to_existing_cloud(shell, page, directory):
     """The machine's Keystone stands in for the cloud. Nobody installs the domain's file there."""
+    save_clouds(shell)
     shell.paste("export OS_CLIENT_CONFIG_FILE=~/clouds.yaml")
     shell.paste("mv cloud machine")
     shell.paste("moorage init externalkeystone --out cloud")

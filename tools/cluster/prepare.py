@@ -25,7 +25,7 @@ from moorage.node.images.sources import debian_sources, host_apt_options
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:{suite}"
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f")
 
 
 def build_base(builder: Builder, suite: str) -> None:
@@ -80,7 +80,7 @@ def export(builder: Builder, tag: str) -> Path:
 def main() -> None:
     flags = os.environ.get("BUILD_FLAGS", "")
     builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()))
-    names = ["moorage", "keystone", "keystone-trixie"] if os.environ.get("LDAP") else list(images())
+    names = ["moorage", "keystone-trixie"] if os.environ.get("LDAP") else list(images())
     for suite in sorted({images()[name].suite for name in names}):
         build_base(builder, suite)
 

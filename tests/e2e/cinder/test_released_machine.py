@@ -1,4 +1,4 @@
-"""A machine of the latest release upgrades, and then takes the example's newer servers."""
+"""A machine of 0.5.0, whose images all use Debian 12, upgrades, and then takes the example's newer servers."""
 
 import asyncio
 import subprocess
@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 import yaml
-from tests.compatibility.interface import RELEASES
 from tests.e2e.cinder import deployment
 from tests.e2e.cinder.deployment import CINDER, EXAMPLES, deployed, session
 from tests.e2e.cinder.volume_data import Volumes
@@ -25,7 +24,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)
 def volumes(tmp_path, monkeypatch):
     release = tmp_path / "release"
     release.mkdir()
-    archive = ["git", "archive", RELEASES[-1], "src", "packages", "examples"]
+    archive = ["git", "archive", "72ea0cd", "src", "packages", "examples"]
     subprocess.run(["tar", "-x"], input=subprocess.check_output(archive, cwd=EXAMPLES.parent), cwd=release, check=True)
 
     monkeypatch.setenv("PYTHONPATH", str(release / "src"))
