@@ -50,7 +50,7 @@ def condition(obj: JsonObject, type_: str) -> tuple[str, str, str]:
     """A condition's status, reason and message, or empty strings if it is absent."""
     for item in (obj.get("status") or {}).get("conditions") or ():
         if item["type"] == type_:
-            return item["status"], item["reason"], item.get("message", "")
+            return item["status"], item.get("reason", ""), item.get("message", "")
     return "", "", ""
 
 

@@ -1,0 +1,111 @@
+"""Read and write the pools and exports directly, as a hypervisor and a storage administrator would."""
+
+import hashlib
+import json
+import os
+import random
+import struct
+import subprocess
+from dataclasses import dataclass
+
+from tests.e2e.cinder.deployment import CinderDeployment
+
+OBJECT = 4 * 2**20
+"""The model divides a volume as Ceph does, so that a discard removes whole objects."""
+OBJECTS = 2**30 // OBJECT
+ZEROS = bytes(OBJECT)
+
+
+def data_of(seed):
+    """The start of an object. Its rest is zeros."""
+    return random.Random(seed).randbytes(4096)
+
+
+def checksums_of(content):
+    """`content` has the seed of each object that holds data, by its number."""
+    return {number: _checksum(data_of(seed)) for number, seed in content.items()}
+
+
+def _checksum(data):
+    """Zeros at the end do not count, and are quicker to compare than to hash."""
+    head, tail = data[:4096], data[4096:]
+    return hashlib.sha256(head if ZEROS.startswith(tail) else data).hexdigest()
+
+
+def backend_of(volume):
+    return volume["os-vol-host-attr:host"].partition("@")[2].partition("#")[0]
+
+
+def image_of(volume):
+    return f"volume-{volume['os-vol-mig-status-attr:name_id'] or volume['id']}"
+
+
+@dataclass
+class Storage:
+    """A `store` is a Ceph pool, or `nfs-X` for export X. A `volume` is a record from the API."""
+
+    deployment: CinderDeployment
+
+    def write(self, volume, changes):
+        """A seed of None discards the object."""
+        if export := self._export(backend_of(volume)):
+            with (export / image_of(volume)).open("r+b") as file:
+                for number, seed in changes.items():
+                    os.pwrite(file.fileno(), bytes(4096) if seed is None else data_of(seed), number * OBJECT)
+            return
+
+        records = []
+        for number, seed in changes.items():
+            if seed is None:
+                records.append(b"z" + struct.pack("<QQ", number * OBJECT, OBJECT))
+            else:
+                records.append(b"w" + struct.pack("<QQ", number * OBJECT, 4096) + data_of(seed))
+
+        self._import(volume, records)
+
+    def fill(self, volume, data):
+        self._import(volume, [b"w" + struct.pack("<QQ", 0, len(data)) + data])
+
+    def _import(self, volume, records):
+        diff = self._scratch()
+        diff.write_bytes(b"rbd diff v1\n" + b"".join(records) + b"e")
+        self.deployment.ceph.run("rbd", "import-diff", diff, f"{backend_of(volume)}/{image_of(volume)}")
+
+    def checksums(self, volume):
+        """Read every byte, and return the checksum of each object that holds data."""
+        if export := self._export(backend_of(volume)):
+            path = export / image_of(volume)
+        else:
+            path = self._scratch()
+            self.deployment.ceph.run("rbd", "export", f"{backend_of(volume)}/{image_of(volume)}", path)
+
+        assert path.stat().st_size == OBJECTS * OBJECT
+        with path.open("rb") as file:
+            objects = enumerate(iter(lambda: file.read(OBJECT), b""))
+            return {number: _checksum(data) for number, data in objects if data != ZEROS}
+
+    def state(self, store):
+        """A value that changes when data is added or removed."""
+        if export := self._export(store):
+            return subprocess.run(
+                ["find", export, "-name", "volume*", "-printf", "%p %T@"], capture_output=True, check=False
+            ).stdout
+
+        names = self.deployment.ceph.run("rados", "ls", "--pool", store).split()
+        return {name for name in names if name.startswith("rbd_data.")}
+
+    def names(self, store):
+        """The images, also those in the trash, or the files."""
+        if export := self._export(store):
+            return {path.name for path in export.rglob("volume*")}
+
+        trash = json.loads(self.deployment.ceph.run("rbd", "trash", "ls", "--all", "--format=json", store))
+        return {*self.deployment.ceph.images(store), *(item["name"] for item in trash)}
+
+    def _export(self, store):
+        return self.deployment.export(store.removeprefix("nfs-")) if store.startswith("nfs-") else None
+
+    def _scratch(self):
+        file = self.deployment.folder / "volume.raw"
+        file.unlink(missing_ok=True)
+        return file

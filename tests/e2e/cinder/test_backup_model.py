@@ -1,0 +1,29 @@
+"""Random sequences of requests on a real Cinder and Ceph. CI runs one fixed sequence in test_backends.py."""
+
+import pytest
+from tests.e2e.cinder.backup_model.model import Model
+from tests.e2e.cinder.backup_model.sequences import run_sequence
+from tests.e2e.cinder.backup_model.site import BACKENDS, CEPH_TARGET, NFS_TARGET, site, slow_down
+from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
+SITES = {"ceph16": (DEFAULT, CEPH_TARGET, 0), "ceph20": (CURRENT, CEPH_TARGET, 10), "nfs": (DEFAULT, NFS_TARGET, 20)}
+"""The releases, the backup target and the first seed."""
+
+
+@pytest.fixture(scope="module", params=SITES)
+def running(request, tmp_path_factory):
+    pair, target, first_seed = SITES[request.param]
+    with site(tmp_path_factory.mktemp("cinder"), pair, target) as deployment:
+        slow_down(deployment, "fast", "slow", CEPH_TARGET)
+        yield deployment, target, first_seed
+
+
+@pytest.mark.parametrize("number", range(10))
+def test_sequence_keeps_every_rule(running, number):
+    deployment, target, first_seed = running
+    model = Model(deployment, BACKENDS, target)
+
+    run_sequence(model, first_seed + number)
+
+    model.finish()
