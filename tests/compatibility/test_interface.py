@@ -9,8 +9,8 @@ from tests.compatibility.signatures import signatures
 
 from moorage.compat import MOVED_MODULES
 
-RECORDS = (*RELEASES, "3939256")
-"""3939256 is a second record of 0.5.0. It has the code of 72ea0cd, so it needs no data or upgrade tests of its own."""
+RECORDS = (*RELEASES, "3939256", "7796990")
+"""The last two are second records of 0.5.0 and 0.6.0. With the same code, they need no data or upgrade tests."""
 
 
 def released(category):
