@@ -131,6 +131,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/ldap.md
           - reference/providers.md
           - reference/cinder-operations.md
+          - reference/cinder-patches.md
           - reference/cinder-status.md
           - reference/pocketid.md
           - reference/audit.md

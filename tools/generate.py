@@ -56,6 +56,7 @@ def generated() -> dict[str, str]:
     """Map repository-relative paths to their generated text."""
     import chart
     import reference_audit
+    import reference_patches
     from images import RECIPES
     from reference import pages
 
@@ -73,7 +74,8 @@ def generated() -> dict[str, str]:
         recipe = load(ROOT / folder)
         files[f"deploy/images/{name}/Containerfile"] = containerfile(recipe)
     files |= {f"docs/reference/{name}": text for name, text in pages().items()}
-    files[reference_audit.PAGE] = reference_audit.with_tables((ROOT / reference_audit.PAGE).read_text(encoding="utf-8"))
+    for page in (reference_audit, reference_patches):
+        files[page.PAGE] = page.with_tables((ROOT / page.PAGE).read_text(encoding="utf-8"))
 
     # Neither distribution may import the other.
     for source, copy in (

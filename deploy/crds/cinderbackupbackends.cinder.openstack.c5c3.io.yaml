@@ -163,7 +163,8 @@ spec:
               fileSize:
                 type: integer
                 format: int64
-                description: For NFS, the size in bytes of the files that hold a backup. The pod holds a few of them in memory.
+                description: For NFS, the size in bytes of the files that hold a backup. Larger files let fewer backups run
+                  at once.
                 minimum: 1048576
                 x-kubernetes-validations:
                 - rule: self % 32768 == 0

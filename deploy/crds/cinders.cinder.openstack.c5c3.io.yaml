@@ -1653,6 +1653,15 @@ spec:
                     type: string
                 description: Options of cinder.conf by section; they override what the operator sets.
                 maxProperties: 64
+              disabledPatches:
+                type: array
+                items:
+                  type: string
+                description: Names of Moorage's run-time patches of Cinder to turn off. A change restarts all services.
+                maxItems: 64
+                x-kubernetes-list-type: set
+                example:
+                - free-clone-sources
               targetClusterRef:
                 type: object
                 description: 'A registered cluster that runs the pods; default: this one.'

@@ -8,7 +8,7 @@ from aiohttp.test_utils import TestServer
 from tests.cinder.harness import BACKUP_BACKEND, CINDER, Harness, cephx_key, copies, deployed
 from tests.crashpoints import every_crash_point
 
-from moorage.cinder.scripts.run_backup import open_without_truncating
+from moorage.cinder.scripts.size_guards import open_without_truncating
 from moorage.cinder.workload import health
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
@@ -188,3 +188,20 @@ async def about_to_replace_the_target(harness):
 @pytest.mark.slow
 async def test_a_crash_while_the_target_is_replaced_converges(tmp_path):
     assert await every_crash_point(copies(tmp_path, about_to_replace_the_target), Harness.drive, Harness.state) >= 4
+
+
+async def test_services_get_settings_that_fit_their_memory(harness):
+    await harness.attach("nfs-a")
+    await add_target(harness, "vault")
+    await harness.drive()
+    assert (await options(harness))["backup_max_operations"] == "3"
+    assert "MemoryLimitTooLow" not in harness.reasons()
+
+    small = {"deployment": {"resources": {"limits": {"memory": "300Mi"}}}}
+    await harness.edit(CINDER, "cinder", backup=small, volume=small)
+    await harness.drive()
+
+    [container] = (await harness.get(DEPLOYMENT, "cinder-volume-nfs-a"))["spec"]["template"]["spec"]["containers"]
+    assert {"name": "MOORAGE_MAX_CONVERSIONS", "value": "1"} in container["env"]
+    assert (await options(harness))["backup_max_operations"] == "1"
+    assert "MemoryLimitTooLow" in harness.reasons()

@@ -7,7 +7,8 @@ from unittest.mock import Mock
 import pytest
 
 from moorage.cinder.scripts import database_guards
-from moorage.cinder.scripts.broker_guards import guard_creation, guard_first_report
+from moorage.cinder.scripts.broker_guards import create_once
+from moorage.cinder.scripts.service_guards import start_and_report
 
 CONTEXT = SimpleNamespace()
 
@@ -68,11 +69,9 @@ def test_a_claim_keeps_its_filters_until_they_have_matched(at_commit):
 )
 def test_a_volume_is_created_once(sent, stored, runs):
     create = Mock()
-    manager = SimpleNamespace(create_volume=create)
     volume = Mock(get={"scheduled_at": sent}.get, get_by_id=lambda *_: {"scheduled_at": stored})
-    guard_creation(manager, "scheduled_at")
 
-    manager.create_volume(manager, Mock(), volume=volume)
+    create_once("scheduled_at")(create, Mock(), Mock(), volume=volume)
 
     assert create.called == runs
 
@@ -80,8 +79,7 @@ def test_a_volume_is_created_once(sent, stored, runs):
 def test_a_volume_service_reports_once_it_listens(monkeypatch):
     monkeypatch.setitem(sys.modules, "cinder.context", Mock())
     manager = Mock()
-    guard_first_report(manager)
 
-    manager.init_host_with_rpc(manager)
+    start_and_report(manager.init_host_with_rpc, manager)
 
     assert [call[0] for call in manager.mock_calls] == ["init_host_with_rpc", "_publish_service_capabilities"]

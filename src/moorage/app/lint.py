@@ -225,7 +225,7 @@ def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
     """Import a system only if the input has one of its kinds."""
     kinds = {obj["kind"] for obj in result.admitted}
     if "CinderBackend" in kinds:
-        from moorage.cinder import combinations
+        from moorage.cinder.service import combinations
 
         yield from combinations.find_warnings(result.admitted)
     if "PocketIDUserGroup" in kinds:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
-from typing import Final
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 from moorage.core import cron
@@ -251,13 +251,22 @@ def gateway_warnings(gateway: Gateway | None, public_endpoint: str | None) -> It
         yield f"spec.bootstrap.publicEndpoint: clients are sent there, but the route matches only {gateway.hostname}"
 
 
+def _memory_limit(settings: Deployment) -> Any:
+    return (effective_resources(settings).get("limits") or {}).get("memory", 0)
+
+
+def memory_limit_mib(settings: Deployment) -> float:
+    """Return 0 if there is no limit, or a malformed one, which `check_resources` reports."""
+    try:
+        return float(parse_quantity(_memory_limit(settings)) / 2**20)
+    except ValueError:
+        return 0
+
+
 def memory_warnings(parent: str, profile: ServiceProfile, server: Uwsgi, settings: Deployment) -> Iterator[str]:
     """Warn if the workers would be OOMKilled. `parent` is the path of the `uwsgi` and `deployment` blocks."""
-    limit = (effective_resources(settings).get("limits") or {}).get("memory", 0)
-    try:
-        limit_mib = parse_quantity(limit) / 2**20
-    except ValueError:  # check_resources reports it
-        return
+    limit = _memory_limit(settings)
+    limit_mib = memory_limit_mib(settings)
     needed = memory_mib(profile, server.processes)
     if 0 < limit_mib < needed:
         fitting = max((n for n in range(1, server.processes) if memory_mib(profile, n) <= limit_mib), default=0)

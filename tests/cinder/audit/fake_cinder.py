@@ -29,6 +29,9 @@ class FakeCinder(FakeKeystone):
         self.capabilities = {"a": {}}
         """Further capabilities, by backend."""
         self.images = {}
+        self.backups = []
+        """As a patched backup service lists them."""
+        self.lists_backups = True
         self.catalog_type = "volumev3"
         self.services = [
             {"binary": binary, "host": host, "state": "up", "status": "enabled", "zone": "nova"}
@@ -48,6 +51,8 @@ class FakeCinder(FakeKeystone):
         if path.startswith("/volumes/"):
             return 200, {"volume": self._volume(uuid.UUID(path.rpartition("/")[2]).int)}
 
+        if query.get("host") == "moorage-backups" and not self.lists_backups:
+            return 404, {"itemNotFound": {"code": 404, "message": "no such service"}}
         if path == "/manageable_volumes/detail":
             return 200, {"manageable-volumes": self._images(query)}
 
@@ -61,11 +66,13 @@ class FakeCinder(FakeKeystone):
             "/scheduler-stats/get_pools": {"pools": pools},
             "/types": {"volume_types": [TYPE]},
             "/types/default": {"volume_type": TYPE},
+            "/backups": {"backups": [{"id": item["cinder_id"]} for item in self.backups[:1]]},
             "/messages": {"messages": []},
         }[path]
 
     def _images(self, query):
-        images = self.images[(query.get("host") or query["cluster"]).partition("@")[2]]
+        host = query.get("host") or query["cluster"]
+        images = self.backups if host == "moorage-backups" else self.images[host.partition("@")[2]]
         references = [image["reference"] for image in images]
         first = references.index(json.loads(query["marker"])) + 1 if "marker" in query else 0
         return images[first : first + self.page_size]

@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
-from moorage.cinder.audit import image_checks
+from moorage.cinder.audit import backup_checks, image_checks
 from moorage.cinder.audit.checks import find_faults
 from moorage.cinder.audit.findings import KINDS, Action
 from moorage.cinder.audit.placement import Request, causes, place
 from moorage.cinder.audit.snapshot import STARTED_AT, Pool, Service, Snapshot, Usage, VolumeType
 from moorage.cinder.audit.volume import Volume
-from moorage.cinder.scripts import report_facts, size_guards
+from moorage.cinder.scripts import report_backups, report_facts, size_guards
 
 NOW = datetime.now(UTC)
 POOL = "cinder@a#a"
@@ -116,3 +116,4 @@ def test_the_reference_lists_every_finding_and_repair():
 
 def test_the_audit_agrees_with_the_scripts():
     assert (image_checks.MAX_HEADER, STARTED_AT) == (size_guards.MAX_HEADER, report_facts.STARTED_AT)
+    assert backup_checks.HOST == report_backups.HOST

@@ -254,3 +254,96 @@ def test_array_without_a_size_is_not_called_full(fake, cinder):
     fake.capabilities["b"] = {"storage_protocol": "iSCSI", "total_capacity_gb": 0, "free_capacity_gb": 0}
 
     assert outcome(cinder("audit")["findings"]) == "storage-unreachable"
+
+
+@pytest.mark.parametrize(
+    ("name", "owner"),
+    [
+        (f"{SECOND}_disk", "Nova"),
+        (f"{SECOND}_disk.config", "Nova"),
+        (SECOND, "Glance"),
+        (f"volume-{FIRST}.backup.{SECOND}", "a backup"),
+        (f"csi-vol-{SECOND}", "Ceph CSI"),
+        (f"copy-of-volume-{SECOND}", "another user"),
+    ],
+)
+def test_foreign_image_gets_its_likely_owner_and_no_command(fake, cinder, name, owner):
+    arrange(fake, [record()], [image(), image() | {"reference": {"source-name": name}}])
+
+    [finding] = cinder("audit", "--compare-storage")["findings"]
+
+    assert outcome([finding]) == "image-unknown"
+    assert owner in finding["fix"]
+
+
+@pytest.mark.parametrize(
+    ("records", "suffix", "expected"),
+    [
+        ([], "", "image-of-deleted-volume:finish-removal"),
+        ([], "_disk", "image-of-deleted-volume"),
+        ([record()], "", "image-missing image-of-deleted-volume"),
+        ([record("deleting")], "", "volume-stuck:finish-deletion"),
+    ],
+)
+def test_removal_is_finished_only_for_a_deleted_volume(fake, cinder, records, suffix, expected):
+    half_removed = image(SECOND, suffix) | {"extra_info": {"trash_id": "10ab"}}
+    arrange(fake, [record(), *records], [image(), half_removed])
+
+    assert audit(cinder) == expected
+
+
+def backup(id, status="available", volume=FIRST, **facts):
+    facts |= {"name": "", "status": status, "volume": volume}
+    return {"reference": {"source-name": f"backup/{id}"}, "cinder_id": id, "extra_info": facts}
+
+
+def add_backups(fake, *entries):
+    fake.services.append(fake.services[0] | {"binary": "cinder-backup"})
+    fake.backups = list(entries)
+
+
+@pytest.mark.parametrize(
+    ("entry", "expected", "result"),
+    [
+        (backup("c", missing=""), "", "not-affected"),
+        (backup("c", "creating"), "", "not-affected"),
+        (backup("c", missing="its image is gone"), "backup-data-missing", "affected"),
+        (backup("c", "error"), "backup-error", "affected"),
+        (backup(None, path="backups/image"), "backup-data-unknown", "affected"),
+        (backup("c", unchecked="another target"), "", "not-checked"),
+    ],
+)
+def test_backups_are_compared_with_their_target(fake, cinder, entry, expected, result):
+    arrange(fake, [record()], [image()])
+    add_backups(fake, backup("a", missing=""), backup("b", missing=""), entry)
+
+    report = cinder("audit", "--compare-storage")
+
+    results = {check["id"]: check["result"] for check in report["checks"]}
+    assert (outcome(report["findings"]), results["backups"], results["storage"]) == (expected, result, "not-affected")
+
+
+def test_backups_of_an_unpatched_cinder_are_not_seen_and_fail_nothing(fake, tmp_path):
+    arrange(fake, [record()], [image()])
+    add_backups(fake, backup("a"))
+    fake.lists_backups = False
+
+    status, report = json_result(tmp_path, fake.environment, "audit", "--compare-storage")
+
+    assert (status, unseen(report)) == (0, ["backups", "cinder.conf"])
+
+
+@pytest.mark.parametrize(("status", "images"), [("error_restoring", [image()]), ("available", [])])
+def test_only_a_backup_with_data_is_advised(fake, cinder, status, images):
+    arrange(fake, [record(status)], images)
+    add_backups(
+        fake,
+        backup("id-whole", missing=""),
+        backup("id-lost", missing="its image is gone"),
+        backup("id-unchecked", unchecked="another target"),
+        backup("id-foreign", volume=SECOND, missing=""),
+    )
+
+    [fix] = [item["fix"] for item in cinder("audit", "--compare-storage")["findings"] if FIRST in item["object"]]
+
+    assert [item["cinder_id"] for item in fake.backups if item["cinder_id"] in fix] == ["id-whole"]

@@ -1,13 +1,9 @@
-"""Runs in the Cinder image: start the backup manager, and print the state in its first report to the schedulers.
+"""Runs in the Cinder image: start the backup manager, and print the state in its first report to the schedulers."""
 
-Usage: backup_start.py guarded|unguarded
-"""
-
-import sys
 import threading
 from unittest import mock
 
-import run_backup
+import service_guards
 from in_image import report
 
 from cinder import objects
@@ -43,13 +39,10 @@ def first_report(manager_class, *, driver_works):
 def outcomes():
     from cinder.backup.manager import BackupManager
 
-    if guarded:
-        run_backup.await_driver_at_start(BackupManager)
     yield "slow driver", first_report(BackupManager, driver_works=True)
 
-    run_backup.DRIVER_WAIT = 0.2
+    service_guards.DRIVER_WAIT = 0.2
     yield "broken driver", first_report(BackupManager, driver_works=False)
 
 
-guarded = sys.argv.pop() == "guarded"
-report(outcomes, guarded=False)
+report(outcomes)

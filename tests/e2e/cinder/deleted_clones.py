@@ -1,12 +1,8 @@
-"""Runs in the Cinder image: delete sources and their clones, and print how many images are left after each step.
+"""Runs in the Cinder image: delete sources and their clones, and print how many images are left after each step."""
 
-Usage: deleted_clones.py guarded|unguarded
-"""
-
-import sys
 import threading
 
-from in_image import rbd_driver, record, report
+from in_image import command, rbd_driver, record, report
 
 DATA = b"written to the source"
 
@@ -47,7 +43,7 @@ def outcomes():
     yield "source first", delete(family(0, 0))
     yield "clone first", delete(family(0)[::-1])
     yield "chain", delete(family(0, 1))
-    if not guarded:
+    if "free-clone-sources" in command.CONF.moorage.disabled_patches:
         return
 
     volumes = family(0, 0, 1)
@@ -71,5 +67,4 @@ def outcomes():
         yield "clone in progress", [snapshot["name"] for snapshot in image.list_snaps()]
 
 
-guarded = sys.argv.pop() == "guarded"
-report(outcomes, guarded)
+report(outcomes)

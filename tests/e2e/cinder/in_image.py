@@ -1,7 +1,6 @@
 """Runs in the Cinder image: load real drivers without a database."""
 
 import json
-import runpy
 import uuid
 from importlib.metadata import version
 
@@ -34,16 +33,13 @@ def rbd_driver():
     return driver
 
 
-def report(outcomes, guarded):
-    """Print the names and values that `outcomes` yields."""
+def report(outcomes):
+    """Apply the patches that are not turned off, and print the names and values that `outcomes` yields."""
+    import patches
 
-    def main():
-        objects.register_all()
-        command.CONF([], project="cinder")
-        print(json.dumps({"release": version("cinder"), **dict(outcomes())}))
+    objects.register_all()
+    command.CONF([], project="cinder")
+    for service in patches.SERVICES:
+        patches.apply(service)
 
-    if guarded:
-        command.main = main
-        runpy.run_path("/opt/run_volume.py", run_name="__main__")
-    else:
-        main()
+    print(json.dumps({"release": version("cinder"), **dict(outcomes())}))

@@ -1,6 +1,6 @@
 """Runs in the Cinder image: use real drivers on volumes that have 3 GiB on their storage, and 1 GiB in the database.
 
-Usage: outdated_sizes.py guarded|unguarded|nfs.
+Usage: outdated_sizes.py [nfs].
 Prints the resulting GiB of each operation, and whether the data at 2.5 GiB is still there. The database is mocked.
 """
 
@@ -87,5 +87,4 @@ def on_nfs():
     yield "connect after the repair", attempt(driver.initialize_connection, {})
 
 
-mode = sys.argv.pop()
-report(on_nfs if mode == "nfs" else on_rbd, mode == "guarded")
+report(on_nfs if "nfs" in sys.argv else on_rbd)

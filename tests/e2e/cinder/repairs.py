@@ -5,10 +5,12 @@ A row uses the RBD backends `fast` and `slow` and the NFS backend `nfs-a`. After
 
 import contextlib
 import hashlib
+import json
 import subprocess
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from tests.e2e.cinder.administrator import findings_about, printed_repair, shell, start_slow_move, throttle
 from tests.e2e.cinder.deployment import BACKEND, CINDER, Session
@@ -337,9 +339,28 @@ async def deleted_image_without_clones(site):
     assert "protected until" in listed
 
 
+@row(Action.FINISH_REMOVAL)
+async def removal_that_an_earlier_release_did_not_finish(site):
+    ceph = site.volumes.deployment.ceph
+    name = f"volume-{uuid.uuid4()}"
+    site.rbd("create", "--size", "1G", f"fast/{name}")
+    header = f"rbd_header.{json.loads(site.rbd('info', '--format=json', f'fast/{name}'))['id']}"
+
+    ceph.run("/usr/bin/python3", Path(__file__).with_name("interrupt_removal.py"), ceph.conf, "admin", "fast", name)
+    poll(lambda: not ceph.run("rados", "-p", "fast", "listwatchers", header), what="Ceph forgets the client", limit=90)
+
+    yield Fault("image-of-deleted-volume", name)
+
+    assert name not in ceph.images("fast")
+
+
 @row(Action.ADOPT_IMAGE)
 async def image_that_is_newer_than_the_database(site):
-    name = "it's $(a) new; image"
+    for foreign in (f"{uuid.uuid4()}_disk", "it's $(a) new; image"):
+        site.rbd("create", "--size", "1G", f"fast/{foreign}")
+        site.assert_no_commands(foreign)
+
+    name = f"volume-{uuid.uuid4()}"
     site.rbd("create", "--size", "1G", f"fast/{name}")
     with site.holding_open(name):
         site.assert_no_commands(name)

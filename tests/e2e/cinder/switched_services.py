@@ -1,14 +1,9 @@
-"""Runs in the Cinder image: call the API's handlers, and print whether the service's mocked row is then disabled.
-
-Usage: switched_services.py guarded|unguarded
-"""
+"""Runs in the Cinder image: call the API's handlers, and print whether the service's mocked row is then disabled."""
 
 import contextlib
-import sys
 from unittest import mock
 
 from in_image import report
-from service_guards import guard_service_api
 
 from cinder import context, exception, objects
 
@@ -16,9 +11,6 @@ from cinder import context, exception, objects
 def outcomes():
     from cinder.api.openstack import api_version_request, wsgi
     from cinder.api.v3.services import ServiceController
-
-    if guarded:
-        guard_service_api()
 
     def call(action, role):
         saved = [action == "enable"]
@@ -40,5 +32,4 @@ def outcomes():
     yield "as a member", call("disable", "member")
 
 
-guarded = sys.argv.pop() == "guarded"
-report(outcomes, guarded=False)
+report(outcomes)

@@ -8,6 +8,10 @@ from types import SimpleNamespace
 
 import aiohttp
 import pytest
+from tests.e2e.cinder.backup_model.client import add_tenant
+from tests.e2e.cinder.backup_model.model import Model
+from tests.e2e.cinder.backup_model.sequences import run_fixed_sequence
+from tests.e2e.cinder.backup_model.site import CEPH_TARGET
 from tests.e2e.cinder.deployment import BACKEND, CINDER, NFS_SERVER, PASSWORD, deployed, session
 from tests.e2e.cinder.facade import behind_facade, delegation_service, roll_out
 from tests.e2e.cinder.repairs import Site, check
@@ -118,11 +122,18 @@ async def test_an_rbd_backend_from_attach_to_detach(deployment, api):
     assert any(text.startswith("1 volume is left on cinder@rbd.a") for text in await api.events("VolumesLeftOnBackend"))
 
 
-async def test_one_printed_repair(deployment, api):
+async def test_one_sequence_of_backups_and_one_printed_repair(deployment, api):
+    """They share a backend, because attaching one is slow. test_backup_model.py and test_repairs.py have the rest."""
     site = Site(Volumes(deployment), api, await api.sql())
     await site.volumes.attach(api, "fast")
-    site.create()
+    add_tenant(deployment)
+    await api.until(CINDER, "cinder", holds("Ready"))
 
+    model = Model(deployment, ("fast",), CEPH_TARGET)
+    run_fixed_sequence(model)
+    model.finish()
+
+    site.create()
     await check(site, "failed_deletion")
 
     await api.detach("fast")

@@ -1,4 +1,4 @@
-"""Each release's real code with and without Moorage's guards. The controls show when a guard can be removed."""
+"""Each release's real code with Moorage's patches, and with one turned off. A control shows when its patch can go."""
 
 import json
 import shutil
@@ -9,6 +9,8 @@ from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT, NEWER_CLIENT
 from tests.e2e.cinder.image_python import python
 from tests.real.environments import UV, run
 
+from moorage.cinder.scripts.patches import PATCHES
+
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
 HERE = Path(__file__).parent
 SEARCH_PATH = 'import sys; sys.path[:0] = ["/mnt/release", "/mnt", "/opt"]\n'
@@ -17,6 +19,28 @@ OLDER = {"28.0.0": "1cd127a4618327e1d23b21b98d623f9c4670326b929d7d84b07e906d19ff
 VARIANTS = [(release, DEFAULT) for release in OLDER] + [("29.0.0", pair) for pair in (DEFAULT, CURRENT, NEWER_CLIENT)]
 SHRINKING = ("extend to 2", "clone", "full copy", "from a snapshot")
 HARMLESS = {"extend to 3": [3, True], "extend to 4": [4, True], "revert": [3, True]}
+CONTROLS = {
+    "whole-backups": ["restore_keeps_the_end_of_an_encrypted_volume"],
+    "separate-backups": [
+        "each_snapshot_has_its_own_backup",
+        "existing_backup_survives_failed_ones",
+        "deleting_a_lost_backup_keeps_its_successor",
+        "interrupted_deletion_of_a_backup_finishes",
+    ],
+    "backup-chains": [
+        "deleted_incremental_backup_leaves_no_data",
+        "unusable_parent_is_explained",
+        "damaged_chain_is_not_continued",
+        "administrator_cannot_delete_a_parent",
+    ],
+    "backup-containers": ["backup_stays_in_the_export", "backup_in_another_pool_restores"],
+    "checked-restores": ["lost_backup_does_not_restore_other_data", "damaged_chain_overwrites_nothing"],
+    "create-once": ["repeated_request_keeps_the_volume"],
+    "finish-deletions": ["interrupted_deletion_of_a_volume_finishes", "deletion_fails_during_an_nfs_outage"],
+    "free-backup-snapshots": ["volume_keeps_only_snapshots_of_existing_backups"],
+    "spool-checksums": ["checksums_need_no_memory"],
+}
+"""The rules of backup_faults.py that need each patch."""
 
 
 @pytest.fixture(scope="module", params=VARIANTS, ids="{0[0]}-{0[1]}".format)
@@ -33,7 +57,9 @@ def pair(variant):
 def ceph_conf(pair, tmp_path_factory):
     with pair.server(tmp_path_factory.mktemp("ceph")) as cluster:
         cluster.create_pool("volumes")
-        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {cluster.create_user('cinder', 'volumes')}\n"
+        cluster.create_pool("backups")
+        cluster.run("ceph", "config", "set", "osd", "osd_client_watch_timeout", "10")  # of a killed client
+        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {cluster.create_user('cinder', 'volumes', 'backups')}\n"
 
 
 @pytest.fixture(scope="module")
@@ -47,48 +73,73 @@ def outcomes(release, pair, ceph_conf, tmp_path_factory):
     folder = tmp_path_factory.mktemp("cinder")
     (folder / "ceph").mkdir()
     (folder / "ceph" / "ceph.conf").write_text(ceph_conf)
-    shutil.copy(HERE / "in_image.py", folder)
+    for name in ("in_image.py", "interrupt_removal.py"):
+        shutil.copy(HERE / name, folder)
 
     if release in OLDER:
         lock = folder / "lock.txt"
         lock.write_text(f"cinder=={release} --hash=sha256:{OLDER[release]}\n")
         run(UV, "pip", "install", "--target", folder / "release", "--no-deps", "--require-hashes", "-r", lock)
 
-    def of_mode(mode, script="outdated_sizes.py"):
-        result = python(root, folder, "-c", SEARCH_PATH + (HERE / script).read_text(), mode)
+    def of_script(script, *arguments, without=""):
+        turn_off = f"import os; os.environ['OS_MOORAGE__DISABLED_PATCHES'] = {without!r}\n"
+        result = python(root, folder, "-c", SEARCH_PATH + turn_off + (HERE / script).read_text(), *arguments)
         assert result.returncode == 0, result.stderr
 
         found = json.loads(result.stdout)
         assert found.pop("release") == release
         return found
 
-    return of_mode
+    return of_script
 
 
 def test_guarded_rbd_driver_never_shrinks(outcomes):
-    assert outcomes("guarded") == HARMLESS | {name: [3, True] for name in SHRINKING}
+    assert outcomes("outdated_sizes.py") == HARMLESS | {name: [3, True] for name in SHRINKING}
 
 
 def test_unguarded_rbd_driver_still_shrinks(outcomes):
     """The control. `grow_only` can go once this fails on every supported release."""
-    assert outcomes("unguarded") == HARMLESS | {name: [2, False] for name in SHRINKING}
+    assert outcomes("outdated_sizes.py", without="never-shrink") == HARMLESS | {name: [2, False] for name in SHRINKING}
 
 
 def test_guarded_copies_are_whole(outcomes):
-    assert [*outcomes("guarded", "whole_copies.py").values()] == [True] * 3
+    assert [*outcomes("whole_copies.py").values()] == [True] * 3
 
 
-def test_unguarded_copies_still_lose_data(outcomes, release):
-    assert outcomes("unguarded", "whole_copies.py") == {
-        "move_of_a_full_qcow2_file": False,
-        "move_within_one_directory": False,
-        "restore_with_zeros": release not in OLDER,
-    }
+def broken(outcomes):
+    return [name for name, holds in outcomes.items() if not holds]
+
+
+def test_unguarded_moves_still_lose_data(outcomes):
+    lost = broken(outcomes("whole_copies.py", without="whole-moves"))
+    assert lost == ["move_of_a_full_qcow2_file", "move_within_one_directory"]
+
+
+def test_unguarded_restore_of_an_older_release_still_shifts_data(outcomes, release):
+    lost = broken(outcomes("whole_copies.py", without="restore-zeros"))
+    assert lost == (["restore_with_zeros"] if release in OLDER else [])
+
+
+def test_patched_backups_keep_every_rule(outcomes):
+    found = outcomes("backup_faults.py")
+
+    assert found.keys() >= {rule for rules in CONTROLS.values() for rule in rules}
+    assert broken(found) == []
+
+
+@pytest.mark.parametrize("patch", CONTROLS)
+def test_rules_break_without_their_patch(outcomes, patch):
+    assert outcomes("backup_faults.py", *CONTROLS[patch], without=patch) == dict.fromkeys(CONTROLS[patch], False)
+
+
+def test_each_patch_that_guards_data_has_a_control():
+    with_own_test = {"never-shrink", "whole-moves", "restore-zeros"}
+    assert {patch.name for patch in PATCHES if patch.guards_data} <= with_own_test | CONTROLS.keys()
 
 
 def test_nfs_driver_refuses_an_outdated_size(outcomes):
     """Moves and backups connect the volume first."""
-    assert outcomes("nfs") == {
+    assert outcomes("outdated_sizes.py", "nfs") == {
         "connect": ["refused", 3, True],
         "extend to 2": ["refused", 3, True],
         "extend to 3": ["done", 3, True],
@@ -97,13 +148,13 @@ def test_nfs_driver_refuses_an_outdated_size(outcomes):
     }
 
 
-@pytest.mark.parametrize(("mode", "is_up"), [("guarded", True), ("unguarded", False)])
-def test_first_report_of_a_backup_service(outcomes, mode, is_up):
-    assert outcomes(mode, "backup_start.py") == {"slow driver": is_up, "broken driver": False}
+@pytest.mark.parametrize(("without", "is_up"), [("", True), ("first-reports", False)])
+def test_first_report_of_a_backup_service(outcomes, without, is_up):
+    assert outcomes("backup_start.py", without=without) == {"slow driver": is_up, "broken driver": False}
 
 
 def test_guarded_deletion_frees_sources(outcomes):
-    assert outcomes("guarded", "deleted_clones.py") == {
+    assert outcomes("deleted_clones.py") == {
         "source first": [3, 2, 0],
         "clone first": [1, 0],
         "chain": [3, 3, 0],
@@ -116,14 +167,18 @@ def test_guarded_deletion_frees_sources(outcomes):
 
 def test_unguarded_deletion_still_leaves_sources(outcomes):
     """The control. clone_guards.py can go once this fails on every supported release."""
-    left = outcomes("unguarded", "deleted_clones.py")
+    left = outcomes("deleted_clones.py", without="free-clone-sources")
     assert (left["source first"], left["clone first"], left["chain"]) == ([3, 2, 1], [1, 1], [3, 3, 2])
 
 
 def test_guarded_api_switches_services_for_administrators(outcomes):
-    assert outcomes("guarded", "switched_services.py") == {"disable": True, "enable": False, "as a member": False}
+    assert outcomes("switched_services.py") == {"disable": True, "enable": False, "as a member": False}
 
 
 def test_unguarded_api_still_switches_nothing(outcomes):
-    """The control. service_guards.py can go once this fails on every supported release."""
-    assert outcomes("unguarded", "switched_services.py") == {"disable": False, "enable": True, "as a member": False}
+    """The control. The patch can go once this fails on every supported release."""
+    assert outcomes("switched_services.py", without="service-switches") == {
+        "disable": False,
+        "enable": True,
+        "as a member": False,
+    }

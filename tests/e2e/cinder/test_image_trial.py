@@ -45,12 +45,19 @@ def objection(images, schema, tmp_path, monkeypatch):
     monkeypatch.setenv("OS_DATABASE__CONNECTION", "sqlite:////mnt/cinder.db")
     monkeypatch.setenv("PATH", "/usr/sbin:/usr/bin")
 
-    def run(tag, *drivers, sql="", option=""):
+    def run(tag, *drivers, sql="", option="", renamed=None):
         (tmp_path / "cinder.conf").write_text(f"[DEFAULT]\n{option}\n")
         with contextlib.closing(sqlite3.connect(shutil.copy(schema, tmp_path))) as database:
             database.executescript(sql)
 
-        result = python(images[tag], tmp_path, "try_image.py", "/mnt/cinder.conf", *drivers)
+        overrides = {}
+        if renamed:
+            module, name = renamed
+            path = f"usr/local/lib/python3/dist-packages/cinder/{module}"
+            (tmp_path / "changed.py").write_text((images[tag] / path).read_text().replace(name, f"{name}2"))
+            overrides[f"/{path}"] = tmp_path / "changed.py"
+
+        result = python(images[tag], tmp_path, "try_image.py", "/mnt/cinder.conf", *drivers, overrides=overrides)
         return result.stderr.splitlines()[-1] if result.returncode else None
 
     return run
@@ -86,3 +93,19 @@ def test_missing_scheduler_plugin_is_named(objection, option):
 )
 def test_database_of_a_later_release_is_refused(objection, sql, cause):
     assert objection(PREVIOUS, sql=sql).startswith(cause)
+
+
+@pytest.mark.parametrize(
+    ("module", "name", "patch"),
+    [
+        ("backup/drivers/ceph.py", "_check_restore_vol_size", "whole-backups"),
+        ("backup/drivers/ceph.py", "restore_length", "whole-backups"),
+        ("backup/manager.py", "with open", "whole-backups"),
+        ("volume/drivers/rbd.py", "vol.resize", "never-shrink"),
+        ("db/api.py", "def worker_update", "database-failover"),
+        ("api/v3/services.py", "ServiceController", "service-switches"),
+    ],
+)
+def test_image_without_a_patchs_target_is_refused_until_that_is_turned_off(objection, module, name, patch):
+    assert objection(CURRENT, renamed=(module, name)).startswith(f"patch {patch} ")
+    assert objection(CURRENT, renamed=(module, name), option=f"[moorage]\ndisabled_patches = {patch}") is None

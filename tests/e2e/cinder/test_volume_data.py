@@ -63,6 +63,17 @@ async def test_data_survives_moves_between_all_kinds_of_backend(volumes, api):
     assert {name: await api.volume_pods(name) for name in pods} == pods
 
 
+async def test_a_raw_volume_moves_although_its_guest_wrote_a_qcow2_header(volumes, api):
+    await api.migrate_to(["NFS", "RBD"], BACKENDS)
+    volumes.create("nested", "nfs-a")
+    id = volumes.deployment.openstack.json("volume", "show", "nested")["id"]
+    with (volumes.deployment.export("a") / f"volume-{id}").open("r+b") as file:
+        file.write(b"QFI\xfb")
+    data = volumes.digest("nested")
+
+    assert (volumes.move("nested", "fast"), volumes.digest("nested")) == ("fast", data)
+
+
 def create_outdated(volumes, name):
     """Create a volume that has 2 GiB on Ceph and 1 GiB in the database, as after a restore."""
     volumes.create(name, "fast")

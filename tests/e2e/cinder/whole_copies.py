@@ -1,15 +1,13 @@
 """Runs in the Cinder image: copy volumes in the ways that a whole Cinder makes hard to arrange.
 
-Usage: whole_copies.py guarded|unguarded. Prints whether each copy has every byte. The database is mocked.
+Prints whether each copy has every byte. The database is mocked.
 """
 
 import io
 import subprocess
-import sys
 from pathlib import Path
 from unittest import mock
 
-import size_guards
 from in_image import ADMIN, load_driver, record, report
 
 MIB = 2**20
@@ -56,7 +54,7 @@ def restore_with_zeros():
 
     SOURCE.write_bytes(bytes(MIB) + b"x" * MIB)
     restored = io.BytesIO()
-    service = mock.Mock()
+    service = mock.Mock(driver_name="cinder.backup.drivers.ceph.CephBackupDriver")
     service.service().restore = restore
     service._attach_device.return_value = {"device": {"path": restored}}
 
@@ -71,12 +69,9 @@ def restore_with_zeros():
 
 
 def outcomes():
-    if is_guarded:
-        size_guards.guard_backup_driver()
 
     for copy in (move_of_a_full_qcow2_file, move_within_one_directory, restore_with_zeros):
         yield copy.__name__, copy()
 
 
-is_guarded = sys.argv.pop() == "guarded"
-report(outcomes, is_guarded)
+report(outcomes)

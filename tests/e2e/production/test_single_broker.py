@@ -17,7 +17,11 @@ from moorage.cinder.types.service import KIND
 from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
-GUARDED = "import broker_guards; broker_guards.guard_broker()\n"
+GUARDED = """
+from patches import PATCHES
+for change in next(patch for patch in PATCHES if patch.name == "broker-failover").changes["api"]:
+    change()
+"""
 CALL = "import runpy; runpy.run_path('/mnt/rpc_call.py', run_name='__main__')"
 CAST = """
 import oslo_messaging as messaging

@@ -14,6 +14,7 @@ IMAGE_LARGER = KINDS.dangerous(
     "image-larger", "An image is larger than the database says, so a copy would lose its end"
 )
 IMAGE_SMALLER = KINDS.dangerous("image-smaller", "An image is smaller than the database says")
+BACKUP_DATA_MISSING = KINDS.dangerous("backup-data-missing", "A backup is `available`, but its target lacks its data")
 
 SCHEDULER_DOWN = KINDS.broken("scheduler-down", "No scheduler is up")
 SERVICE_DOWN = KINDS.broken("service-down", "A volume or backup service is down, and no other does its work")
@@ -58,10 +59,14 @@ IMAGE_OF_OTHER_BACKEND = KINDS.verify(
     "image-of-other-backend", "An image belongs to a volume that the database places elsewhere"
 )
 IMAGE_UNKNOWN = KINDS.verify("image-unknown", "An image belongs to no volume")
+BACKUP_DATA_UNKNOWN = KINDS.verify("backup-data-unknown", "The backup target has data that belongs to no backup")
 
 VOLUME_NOT_PLACED = KINDS.stale("volume-not-placed", "A volume went to `error` before it reached a backend")
 SERVICE_DEAD = KINDS.stale("service-dead", "A service is down, but is replaced, or disabled and without volumes")
-IMAGE_OF_DELETED_VOLUME = KINDS.stale("image-of-deleted-volume", "Ceph keeps a `.deleted` image that no clone needs")
+IMAGE_OF_DELETED_VOLUME = KINDS.stale(
+    "image-of-deleted-volume", "Ceph keeps a `.deleted` image that no clone needs, or one whose removal was interrupted"
+)
+BACKUP_ERROR = KINDS.stale("backup-error", "A backup, or its deletion, has failed")
 
 
 class Action(StrEnum):
@@ -76,6 +81,7 @@ class Action(StrEnum):
     GROW_IMAGE = "grow-image"
     UNDELETE_IMAGE = "undelete-image"
     TRASH_IMAGE = "trash-image"
+    FINISH_REMOVAL = "finish-removal"
     ADOPT_IMAGE = "adopt-image"
     ENABLE_SERVICE = "enable-service"
     THAW_SERVICE = "thaw-service"

@@ -29,6 +29,12 @@ def differences(snapshot: Snapshot, storage: Storage) -> Iterator[Finding]:
         if image.store.is_ceph and not storage.users_of(image) and image not in undecided:
             yield from _unused(snapshot, storage, image)
 
+    for image in storage.half_removed:
+        if not any(_is_busy(storage, volume) for volume in storage.namesakes_of(image)):
+            message = "its removal has not finished, so it keeps part of its data"
+            repair = repairs.finish_removal(storage, image)
+            yield findings.IMAGE_OF_DELETED_VOLUME.found(image.label, message, repair, image.store.backends[0])
+
 
 def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
     if not volume.pool or not _is_idle(volume):
@@ -37,7 +43,9 @@ def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
     facts = facts_of(snapshot, volume)
     if facts.presence is Presence.MISSING and snapshot.storage is not None:
         message = f"{snapshot.storage.stores[volume.backend].label} has no image for it, or cannot open that"
-        yield findings.IMAGE_MISSING.found(f"volume {volume.id}", message, repairs.find_image(facts), volume.backend)
+        yield findings.IMAGE_MISSING.found(
+            f"volume {volume.id}", message, repairs.find_image(snapshot, facts), volume.backend
+        )
 
     image = facts.image
     if image is None or facts.presence is not Presence.PRESENT:
@@ -75,6 +83,10 @@ def _is_idle(volume: Volume) -> bool:
     return volume.status in _KEEPS_IMAGE and not volume.is_moving
 
 
+def _is_busy(storage: Storage, volume: Volume) -> bool:
+    return volume.id in storage.changed or not _is_idle(volume)
+
+
 def _is_larger(image: Image, volume: Volume) -> bool:
     if not image.store.is_ceph:
         return False
@@ -86,7 +98,7 @@ def _is_larger(image: Image, volume: Volume) -> bool:
 def _unused(snapshot: Snapshot, storage: Storage, image: Image) -> Iterator[Finding]:
     backend = image.store.backends[0]
     namesakes = storage.namesakes_of(image)
-    is_busy = any(volume.id in storage.changed or not _is_idle(volume) for volume in namesakes)
+    is_busy = any(_is_busy(storage, volume) for volume in namesakes)
 
     if image.is_deleted:
         is_last_copy = any(facts_of(snapshot, volume).image is None for volume in namesakes)
@@ -97,9 +109,7 @@ def _unused(snapshot: Snapshot, storage: Storage, image: Image) -> Iterator[Find
     elif not namesakes or not image.is_exact:
         message = f"no volume in the database has these {image.gib} GiB"
         message += ", and the image is in use" if image.watchers else ""
-        repair = (
-            repairs.compare_copy(snapshot, namesakes[0], image) if namesakes else repairs.adopt_image(snapshot, image)
-        )
+        repair = repairs.identify_image(snapshot, image, namesakes)
         yield findings.IMAGE_UNKNOWN.found(image.label, message, repair, backend)
 
     elif not is_busy:

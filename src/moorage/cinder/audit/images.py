@@ -44,6 +44,8 @@ class Image(NamedTuple):
     watchers: int | None = None
     clones: int | None = None
     snapshots: int | None = None
+    trash_id: str = ""
+    """Set once Ceph has begun to remove it."""
 
     @property
     def is_deleted(self) -> bool:
@@ -79,6 +81,8 @@ class Storage:
     """By backend, for those that were listed."""
     unsupported: Collection[str]
     images: Sequence[Image]
+    half_removed: Sequence[Image] = ()
+    """These cannot be opened, so they count as no volume's image or copy."""
 
     def is_image_of(self, image: Image, volume: Volume) -> bool:
         has_name = image.is_exact and not image.is_deleted and image.id == volume.image_id

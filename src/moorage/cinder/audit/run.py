@@ -8,10 +8,11 @@ from typing import Final
 from moorage.openstack.audit.findings import Finding, Gap, Result
 from moorage.openstack.audit.report import AuditReport
 
-from . import checks, image_checks
+from . import backup_checks, checks, image_checks
 from .collect import Collector
 from .findings import KINDS
 from .placement import unevaluated_filters
+from .snapshot import Snapshot
 from .storage import NOT_COMPARED, read_storage
 
 _CHECKS: Final = {
@@ -31,6 +32,7 @@ def audit(collector: Collector, *, with_storage: bool = False) -> AuditReport:
     collector.read_volumes()
     if with_storage and not snapshot.gaps:
         read_storage(collector)
+        backup_checks.read_backups(collector)
 
     findings: list[Finding] = []
     results = {}
@@ -51,7 +53,11 @@ def audit(collector: Collector, *, with_storage: bool = False) -> AuditReport:
 
     if with_storage:
         findings += differences
-        results["storage"] = _result(differences, snapshot.gaps + limits, "the images match the database")
+        unread = [gap for gap in snapshot.gaps if gap.object != backup_checks.PART]
+        results["storage"] = _result(differences, unread + limits, "the images match the database")
+
+        faults, results["backups"] = _check_backups(snapshot)
+        findings += faults
     else:
         snapshot.gaps.append(NOT_COMPARED)
 
@@ -61,6 +67,15 @@ def audit(collector: Collector, *, with_storage: bool = False) -> AuditReport:
         gaps.append(Gap("outside-api", "unfinished operations", reason))
 
     return AuditReport(collector.api.url, KINDS.in_order(findings), gaps, collector.api.requests, results)
+
+
+def _check_backups(snapshot: Snapshot) -> tuple[list[Finding], tuple[Result, str]]:
+    if snapshot.backup_target is None:
+        return [], (Result.NOT_CHECKED, "could not read the backup target")
+
+    found = [*backup_checks.backup_faults(snapshot.backup_target)]
+    gaps = [gap for gap in snapshot.gaps if gap.object == backup_checks.PART]
+    return found, _result(found, gaps, "every available backup has its data")
 
 
 def _result(findings: Sequence[Finding], gaps: Sequence[Gap], clean: str) -> tuple[Result, str]:

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from moorage.openstack.audit.findings import Gap
 
+from .backups import Target
 from .images import Storage
 from .volume import Volume, backend_of
 
@@ -97,6 +98,7 @@ class Snapshot:
     """By the pool that each volume names."""
     unsettled: list[Volume] = field(default_factory=list)
     storage: Storage | None = None
+    backup_target: Target | None = None
     gaps: list[Gap] = field(default_factory=list)
     client: Client = field(default_factory=Client)
     assumes_stopped: bool = False

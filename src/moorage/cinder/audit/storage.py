@@ -23,7 +23,9 @@ from .placement import absence
 from .snapshot import Pool, Snapshot
 from .volume import Volume, backend_of
 
-NOT_COMPARED: Final = Gap("skipped", "storage", "add --compare-storage to find wrong sizes and missing images")
+NOT_COMPARED: Final = Gap(
+    "skipped", "storage", "add --compare-storage to find wrong sizes, missing images and lost backups"
+)
 _ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _DEFAULT_TEMPLATE: Final = "volume-%s"
 
@@ -38,16 +40,18 @@ def read_storage(collector: Collector) -> None:
         listings = {}
         for store in stores:
             with collector.reading(f"storage of {store.backends[0]}"):
-                listings[store] = _entries(collector, store.backends[0])
+                listings[store] = list_entries(collector, store.backends[0])
 
         # Users keep working while the images are listed.
         records = _records(collector) if listings else before
+        images = _images(listings)
         snapshot.storage = Storage(
             volumes=before | records,
             changed={id for id in before | records if before.get(id) != records.get(id)},
             stores={backend: store for store in listings for backend in store.backends},
             unsupported={backend_of(pool.name) for pool in snapshot.pools or () if not _is_listable(pool)},
-            images=_images(listings),
+            images=[image for image in images if not image.trash_id],
+            half_removed=[image for image in images if image.trash_id],
         )
 
 
@@ -91,7 +95,7 @@ def _records(collector: Collector) -> dict[str, Volume]:
     return {volume.id: volume for volume in map(volume_from, collector.all_volumes())}
 
 
-def _entries(collector: Collector, backend: str) -> dict[str, JsonObject]:
+def list_entries(collector: Collector, backend: str) -> dict[str, JsonObject]:
     """This list has no link to its next page, and the server sets the size of a page, so a shorter one ends it."""
     query = {"cluster" if collector.snapshot.is_cluster(backend) else "host": backend}
     path = "/manageable_volumes/detail"
@@ -135,6 +139,8 @@ def _image(store: Store, name: str, entry: JsonObject, template: str) -> Image:
     image = Image(store, name, int(entry["size"]), id, is_exact)
 
     extra = entry.get("extra_info")
+    if isinstance(extra, Mapping) and "trash_id" in extra:
+        return image._replace(trash_id=extra["trash_id"])
     if isinstance(extra, Mapping) and "watchers" in extra:
         return image._replace(
             bytes=int(extra["bytes"]),

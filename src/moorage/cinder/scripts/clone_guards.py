@@ -11,11 +11,17 @@ import logging
 import threading
 from collections.abc import Iterator
 from importlib import import_module
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING or __package__:
+    from .patching import Function
+else:
+    from patching import Function
 
 DELETED = ".deleted"
 CLONE_SNAPSHOT = ".clone_snap"
 LOG = logging.getLogger("cinder.moorage")
+_freeing = threading.Lock()  # a source and its clones are often deleted together
 
 
 class Pool:
@@ -94,22 +100,15 @@ def logging_errors(driver: Any, name: str) -> Iterator[None]:
         LOG.exception("Deleting image %s may leave a .deleted image behind.", name)
 
 
-def guard_volume_driver() -> None:
-    rbd = import_module("cinder.volume.drivers.rbd")
-    delete = rbd.RBDDriver.delete_volume
-    lock = threading.Lock()  # a source and its clones are often deleted together
+def delete_and_free(delete: Function, driver: Any, volume: Any) -> None:
+    with import_module("cinder.volume.drivers.rbd").RADOSClient(driver) as client:
+        pool = Pool(driver, client)
+        lineage = []
+        with logging_errors(driver, volume.name):
+            lineage = pool.lineage(volume.name)
 
-    def delete_and_free(driver: Any, volume: Any) -> None:
-        with rbd.RADOSClient(driver) as client:
-            pool = Pool(driver, client)
-            lineage = []
-            with logging_errors(driver, volume.name):
-                lineage = pool.lineage(volume.name)
+        delete(driver, volume)
 
-            delete(driver, volume)
-
-            if lineage:
-                with lock, logging_errors(driver, volume.name):
-                    pool.free(lineage)
-
-    rbd.RBDDriver.delete_volume = delete_and_free
+        if lineage:
+            with _freeing, logging_errors(driver, volume.name):
+                pool.free(lineage)

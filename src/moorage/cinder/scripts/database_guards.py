@@ -12,7 +12,12 @@ import threading
 import time
 from collections.abc import Callable
 from importlib import import_module
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING or __package__:
+    from .patching import find
+else:
+    from patching import find
 
 ATTEMPTS = 20
 PAUSE = 1
@@ -62,10 +67,13 @@ def retrying(name: str, function: Callable[..., Any], *errors: type[Exception]) 
     return call
 
 
-def guard_database() -> None:
-    api = import_module("cinder.db.api")
+def repeat_transactions() -> None:
+    api = find("cinder.db.api")
     if not hasattr(api, "main_context_manager"):  # earlier releases only forward the calls there
-        api = import_module("cinder.db.sqlalchemy.api")
+        api = find("cinder.db.sqlalchemy.api")
+
+    for name in IDEMPOTENT:  # the loop below would skip functions that have moved to another module
+        find(f"{api.__name__}:{name}")
 
     sqlalchemy = import_module("sqlalchemy")
     sqlalchemy.event.listen(sqlalchemy.engine.Engine, "commit", count_commit)

@@ -5,9 +5,17 @@ from __future__ import annotations
 import contextlib
 import math
 import os
+import sys
 from datetime import datetime, timezone
 from importlib import import_module
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING or __package__:
+    from .deletion_guards import can_open
+    from .patching import Function
+else:
+    from deletion_guards import can_open
+    from patching import Function
 
 GIB = 2**30
 USER_NAMESPACE = 0
@@ -16,42 +24,35 @@ STARTED_AT = "moorage_started_at"
 """A capability of each pool. An operation from before this time was interrupted."""
 
 
-def report_facts() -> None:
-    _report_start()
-    _describe_rbd_images()
-    import_module("cinder.volume.drivers.nfs").NfsDriver.get_manageable_volumes = _list_files
+def initialize_with_start(initialize: Function, manager: Any, *args: Any, **kwargs: Any) -> None:
+    initialize(manager, *args, **kwargs)
 
-
-def _report_start() -> None:
     # Without fractions of a second, like the times in Cinder's database.
-    started_at = datetime.now(timezone.utc).isoformat(timespec="seconds")  # noqa: UP017 - Python 3.10
-    manager_class = import_module("cinder.volume.manager").VolumeManager
-    initialize = manager_class.__init__
-
-    def initialize_with_start(manager: Any, *args: Any, **kwargs: Any) -> None:
-        initialize(manager, *args, **kwargs)
-        manager.extra_capabilities[STARTED_AT] = started_at
-
-    manager_class.__init__ = initialize_with_start
+    now = datetime.now(timezone.utc)  # noqa: UP017 - Python 3.10
+    manager.extra_capabilities[STARTED_AT] = now.isoformat(timespec="seconds")
 
 
-def _describe_rbd_images() -> None:
+def list_images(list_whole: Function, driver: Any, cinder_volumes: Any, *args: Any) -> Any:
+    """The driver reads every image for any page, so it costs nothing to ask for all."""
     rbd = import_module("cinder.volume.drivers.rbd")
-    list_images = rbd.RBDDriver.get_manageable_volumes
+    entries = list_whole(driver, cinder_volumes, None, sys.maxsize, 0, [], [])
+    whole = {entry["reference"]["source-name"] for entry in entries}
 
-    def list_with_facts(driver: Any, *args: Any, **kwargs: Any) -> Any:
-        entries = list_images(driver, *args, **kwargs)
+    with rbd.RADOSClient(driver) as client:
+        for item in driver.RBDProxy().list2(client.ioctx):
+            with contextlib.suppress(driver.rbd.Error):
+                if item["name"] not in whole and not can_open(client.ioctx, item["name"]):
+                    entry = _entry(item["name"], 0, None, "its removal has not finished")
+                    entries.append(entry | {"extra_info": {"trash_id": item["id"]}})
 
-        with rbd.RADOSClient(driver) as client:
-            options = {"read_only": True, "client": client.cluster, "ioctx": client.ioctx}
-            for entry in entries:
-                name = entry["reference"]["source-name"]
-                with contextlib.suppress(driver.rbd.Error), rbd.RBDVolumeProxy(driver, name, **options) as image:
-                    entry["extra_info"] = {key: str(value) for key, value in _facts_of(image).items()}
+        page = import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *args)
+        options = {"read_only": True, "client": client.cluster, "ioctx": client.ioctx}
+        for entry in page:
+            name = entry["reference"]["source-name"]
+            with contextlib.suppress(driver.rbd.Error), rbd.RBDVolumeProxy(driver, name, **options) as image:
+                entry["extra_info"] = {key: str(value) for key, value in _facts_of(image).items()}
 
-        return entries
-
-    rbd.RBDDriver.get_manageable_volumes = list_with_facts
+    return page
 
 
 def _facts_of(image: Any) -> dict[str, int]:
@@ -70,7 +71,7 @@ def _facts_of(image: Any) -> dict[str, int]:
     return facts
 
 
-def _list_files(driver: Any, volumes: Any, *paging: Any) -> Any:
+def list_files(driver: Any, volumes: Any, *paging: Any) -> Any:
     """The NFS driver has no list of its own."""
     if not driver._mounted_shares:
         raise import_module("cinder.exception").NfsNoSharesMounted
@@ -81,17 +82,18 @@ def _list_files(driver: Any, volumes: Any, *paging: Any) -> Any:
         for file in os.scandir(driver._get_mount_point_for_share(share)):
             with contextlib.suppress(FileNotFoundError):
                 if file.is_file() and not file.name.startswith("."):
-                    entries.append(_entry(file, ids.get(file.name)))
+                    reason = "the NFS driver cannot adopt a file"
+                    entries.append(_entry(file.name, file.stat().st_size, ids.get(file.name), reason))
 
     return import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *paging)
 
 
-def _entry(file: os.DirEntry[str], volume_id: str | None) -> dict[str, Any]:
+def _entry(name: str, size: int, volume_id: str | None, reason_not_safe: str) -> dict[str, Any]:
     return {
-        "reference": {"source-name": file.name},
-        "size": math.ceil(file.stat().st_size / GIB),
+        "reference": {"source-name": name},
+        "size": math.ceil(size / GIB),
         "cinder_id": volume_id,
         "safe_to_manage": False,
-        "reason_not_safe": "the NFS driver cannot adopt a file",
+        "reason_not_safe": reason_not_safe,
         "extra_info": None,
     }

@@ -11,9 +11,14 @@ from __future__ import annotations
 import logging
 import math
 import os
+from contextvars import ContextVar
 from importlib import import_module
-from importlib.metadata import version
-from typing import Any, NoReturn
+from typing import IO, TYPE_CHECKING, Any, NoReturn
+
+if TYPE_CHECKING or __package__:
+    from .patching import Function, release
+else:
+    from patching import Function, release
 
 MIB = 2**20
 GIB = 2**30
@@ -21,6 +26,7 @@ MAX_HEADER = 16 * MIB
 """The header of LUKS2. That of LUKS1 has at most 2 MiB."""
 QCOW2_MAGIC = b"QFI\xfb"
 LOG = logging.getLogger("cinder.moorage")
+_moves_raw_file = ContextVar("moves_raw_file", default=False)
 
 
 def refuse(reason: str) -> NoReturn:
@@ -78,131 +84,114 @@ def refuse_outdated_size(volume_id: str, record: Any, stored_bytes: int) -> None
         )
 
 
-def guard_volume_driver() -> None:
-    import_module("cinder.volume.drivers.rbd").RBDVolumeProxy.resize = grow_only
-    _guard_start_of_move()
-    _guard_copy_of_move()
-    _guard_end_of_move()
-
-
-def guard_backup_driver() -> None:
-    _guard_ceph_backups()
-    _guard_ceph_restores()
-    _guard_nfs_restores()
-
-    if int(version("cinder").partition(".")[0]) < 29:
-        _restore_zeros_too()
-
-
-def _guard_start_of_move() -> None:
+def move_unless_outdated(move: Function, manager: Any, ctxt: Any, volume: Any, *args: Any, **kwargs: Any) -> Any:
     """This also covers an attached volume, which Nova copies."""
     rbd = import_module("cinder.volume.drivers.rbd")
-    manager_class = import_module("cinder.volume.manager").VolumeManager
-    move = manager_class._migrate_volume_generic
+    if isinstance(manager.driver, rbd.RBDDriver):
+        with rbd.RBDVolumeProxy(manager.driver, volume.name, read_only=True) as image:
+            refuse_outdated_size(volume.id, volume, image.size())
 
-    def move_unless_outdated(manager: Any, context: Any, volume: Any, *args: Any, **kwargs: Any) -> Any:
-        if isinstance(manager.driver, rbd.RBDDriver):
-            with rbd.RBDVolumeProxy(manager.driver, volume.name, read_only=True) as image:
-                refuse_outdated_size(volume.id, volume, image.size())
-
-        return move(manager, context, volume, *args, **kwargs)
-
-    manager_class._migrate_volume_generic = move_unless_outdated
-
-
-def _guard_copy_of_move() -> None:
-    utilities: Any = import_module("cinder.volume.volume_utils")
-    copy = utilities.copy_volume
-
-    def copy_whole(source: Any, destination: Any, recorded_mib: int, *args: Any, **kwargs: Any) -> None:
-        # The destination is new, so it shows the format in which its backend will serve the copy.
-        if is_qcow2(source) != is_qcow2(destination):
-            refuse(
-                "only one of the two backends stores this volume as qcow2, and a move does not convert it;"
-                " move it to a backend of the same type, or copy its data inside a server"
-            )
-
-        size = size_of(source)
-        ensure_room(destination, size)
-        copy(source, destination, max(recorded_mib, math.ceil(size / MIB)), *args, **kwargs)
-
-    utilities.copy_volume = copy_whole
+    # A guest can write a qcow2 header to its raw volume. An encrypted file is qcow2 whatever its record says.
+    recorded_format = manager.db.volume_admin_metadata_get(ctxt.elevated(), volume.id).get("format")
+    token = _moves_raw_file.set(recorded_format == "raw" and not volume.encryption_key_id)
+    try:
+        return move(manager, ctxt, volume, *args, **kwargs)
+    finally:
+        _moves_raw_file.reset(token)
 
 
-def _guard_end_of_move() -> None:
+def move_whole(copy: Function, src: Any, dest: Any, size_in_m: int, *args: Any, **kwargs: Any) -> None:
+    source_is_qcow2 = is_qcow2(src) and not _moves_raw_file.get()
+
+    # The destination is new, so it shows the format in which its backend will serve the copy.
+    if source_is_qcow2 != is_qcow2(dest):
+        refuse(
+            "only one of the two backends stores this volume as qcow2, and a move does not convert it;"
+            " move it to a backend of the same type, or copy its data inside a server"
+        )
+
+    size = size_of(src)
+    ensure_room(dest, size)
+    copy(src, dest, max(size_in_m, math.ceil(size / MIB)), *args, **kwargs)
+
+
+def rename_unless_taken(
+    rename: Function, driver: Any, ctxt: Any, volume: Any, new_volume: Any, *args: Any, **kwargs: Any
+) -> Any:
     """If two backends reach one directory, the NFS driver renames the copy over its source, and then deletes that."""
-    driver_class = import_module("cinder.volume.drivers.nfs").NfsDriver
-    rename = driver_class.update_migrated_volume
+    if os.path.exists(driver.local_path(new_volume).replace(new_volume.id, volume.id)):
+        return {"_name_id": new_volume.name_id, "provider_location": new_volume.provider_location}
 
-    def rename_unless_taken(driver: Any, context: Any, volume: Any, copy: Any, *args: Any, **kwargs: Any) -> Any:
-        if os.path.exists(driver.local_path(copy).replace(copy.id, volume.id)):
-            return {"_name_id": copy.name_id, "provider_location": copy.provider_location}
-
-        return rename(driver, context, volume, copy, *args, **kwargs)
-
-    driver_class.update_migrated_volume = rename_unless_taken
+    return rename(driver, ctxt, volume, new_volume, *args, **kwargs)
 
 
-def _guard_ceph_backups() -> None:
-    driver_class = import_module("cinder.backup.drivers.ceph").CephBackupDriver
-    back_up = driver_class.backup
-    copy = driver_class._full_backup
+def back_up_unless_outdated(
+    back_up: Function, driver: Any, backup: Any, volume_file: Any, *args: Any, **kwargs: Any
+) -> Any:
+    if is_rbd(volume_file):
+        refuse_outdated_size(backup.volume_id, backup, size_of(volume_file))
 
-    def back_up_unless_outdated(driver: Any, backup: Any, source: Any, *args: Any, **kwargs: Any) -> Any:
-        if is_rbd(source):
-            refuse_outdated_size(backup.volume_id, backup, size_of(source))
-
-        return back_up(driver, backup, source, *args, **kwargs)
-
-    def copy_whole(driver: Any, backup: Any, source: Any, name: str, _recorded: int) -> None:
-        """The driver copies a snapshot or a file itself. Ceph copies any other volume, with its real size."""
-        copy(driver, backup, source, name, size_of(source))
-
-    driver_class.backup = back_up_unless_outdated
-    driver_class._full_backup = copy_whole
+    return back_up(driver, backup, volume_file, *args, **kwargs)
 
 
-def _guard_ceph_restores() -> None:
-    driver_class = import_module("cinder.backup.drivers.ceph").CephBackupDriver
-    transfer = driver_class._transfer_data
-
-    def transfer_whole(
-        driver: Any, source: Any, source_name: str, destination: Any, name: str, recorded: int, **options: Any
-    ) -> None:
-        size = max(recorded, size_of(source))
-        ensure_room(destination, size)
-        transfer(driver, source, source_name, destination, name, size, **options)
-
-    def grow_to_record(_driver: Any, _backup: Any, destination: Any, recorded: int, _pool: str) -> None:
-        """After Ceph has copied a backup, the driver would resize the volume to its record."""
-        ensure_room(destination, recorded)
-
-    driver_class._transfer_data = transfer_whole
-    driver_class._check_restore_vol_size = grow_to_record
+def back_up_whole(copy: Function, driver: Any, backup: Any, src_volume: Any, src_name: str, length: int) -> None:
+    """The driver copies a snapshot or a file itself. Ceph copies any other volume, with its real size."""
+    copy(driver, backup, src_volume, src_name, size_of(src_volume))
 
 
-def _guard_nfs_restores() -> None:
-    """Such a backup is complete, but its restore would fail at the end of a smaller image, after overwriting it."""
-    driver_class = import_module("cinder.backup.chunkeddriver").ChunkedBackupDriver
-    restore = driver_class._restore_v1
+def transfer_whole(
+    transfer: Function,
+    driver: Any,
+    src: Any,
+    src_name: str,
+    dest: Any,
+    dest_name: str,
+    length: int,
+    *args: Any,
+    **kwargs: Any,
+) -> None:
+    size = max(length, size_of(src))
+    ensure_room(dest, size)
+    transfer(driver, src, src_name, dest, dest_name, size, *args, **kwargs)
 
-    def restore_whole(driver: Any, backup: Any, volume_id: str, index: Any, destination: Any, *args: Any) -> None:
-        ends = [chunk["offset"] + chunk["length"] for item in index["objects"] for chunk in item.values()]
-        ensure_room(destination, max(ends, default=0))
-        restore(driver, backup, volume_id, index, destination, *args)
 
-    driver_class._restore_v1 = restore_whole
+def grow_to_record(
+    _resize: Function, driver: Any, backup: Any, restore_vol: Any, restore_length: int, src_pool: str
+) -> None:
+    """After Ceph has copied a backup, the driver would resize the volume to its record."""
+    ensure_room(restore_vol, restore_length)
 
 
-def _restore_zeros_too() -> None:
-    """Cinder skips zeros when it restores into a new volume. Before release 29, that corrupts the volume.
+def restore_whole(
+    restore: Function,
+    driver: Any,
+    backup: Any,
+    volume_id: str,
+    metadata: Any,
+    volume_file: Any,
+    *args: Any,
+    **kwargs: Any,
+) -> None:
+    """A backup on NFS is complete, but its restore would fail at the end of a smaller image, after overwriting it."""
+    ends = [chunk["offset"] + chunk["length"] for item in metadata["objects"] for chunk in item.values()]
+    ensure_room(volume_file, max(ends, default=0))
+    restore(driver, backup, volume_id, metadata, volume_file, *args, **kwargs)
+
+
+def open_without_truncating(path: str, mode: str = "r") -> IO[Any]:
+    """Cinder opens a volume with mode "wb", which is harmless on a block device but empties a file on NFS.
+
+    It then skips zeros, and whatever lies beyond the backup. The volume would end after its last byte of data.
+    """
+    return open(path, "r+b" if mode == "wb" else mode)
+
+
+def restore_zeros_too(
+    restore: Function, manager: Any, context: Any, backup: Any, volume: Any, volume_is_new: bool
+) -> None:
+    """Cinder skips zeros when it restores into a new volume. In older releases, that corrupts the volume.
 
     The Ceph driver shifts the later data, and the NFS driver keeps data that an incremental backup has zeroed.
     """
-    manager_class = import_module("cinder.backup.manager").BackupManager
-    restore = manager_class._run_restore
-
-    def restore_as_if_used(manager: Any, context: Any, backup: Any, volume: Any, _volume_is_new: bool) -> None:
-        restore(manager, context, backup, volume, volume_is_new=False)
-
-    manager_class._run_restore = restore_as_if_used
+    fixed_in = (28, 2) if manager.driver_name.endswith("CephBackupDriver") else (29,)
+    restore(manager, context, backup, volume, volume_is_new and release() >= fixed_in)

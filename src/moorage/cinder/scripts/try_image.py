@@ -77,6 +77,16 @@ def scheduler_faults(conf: Any) -> Iterator[str]:
             yield f"the image lacks {', '.join(missing)} of {option}"
 
 
+def patch_faults() -> Iterator[str]:
+    """Load the patches of every service, because a backend or a backup target can be attached later."""
+    patches = import_module("patches")
+    try:
+        for service in patches.SERVICES:
+            patches.apply(service)
+    except patches.Mismatch as mismatch:
+        yield str(mismatch)
+
+
 def schema_faults(revisions: tuple[str, ...]) -> Iterator[str]:
     directory = next(iter(import_module("cinder.db.migrations").__path__))
     known = {script.revision for script in import_module("alembic.script").ScriptDirectory(directory).walk_revisions()}
@@ -123,6 +133,7 @@ def faults(config_file: str, *needs: str) -> Iterator[str]:
     for name in needs:
         yield from driver_faults(name) if name in DRIVERS else key_faults(name)
     yield from scheduler_faults(volume.CONF)
+    yield from patch_faults()
 
 
 if __name__ == "__main__":

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from moorage.cinder.scripts.patches import PATCHES
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
+from moorage.cinder.workload.memory import conversion_warnings
 from moorage.cinder.workload.pods import with_defaults
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, text_at
 from moorage.core.names import dns1035_label
+from moorage.core.spelling import did_you_mean
 from moorage.core.urls import url_fault, without_user
 from moorage.openstack import validation
 from moorage.openstack.releases import release_of_tag
@@ -146,6 +149,7 @@ def _check_workloads(cinder: Cinder) -> Iterator[Finding]:
     spec = cinder.spec
     yield from validation.check_harakiri("spec.api.uwsgi", spec.api.uwsgi, spec.api.deployment or Deployment())
     yield from validation.memory_warnings("spec.api", PROFILE, spec.api.uwsgi, with_defaults(spec.api.deployment))
+    yield from conversion_warnings(cinder)
     yield from validation.check_resources("spec.volume", spec.volume.sidecar_resources, "sidecarResources")
     yield from validation.check_jobs(spec.jobs)
 
@@ -177,6 +181,18 @@ def _check_single_process(path: str, settings: Deployment) -> Iterator[FieldErro
         yield from validation.check_strategy(path, settings.strategy)
 
 
+def _check_patches(cinder: Cinder) -> Iterator[Finding]:
+    patches = {patch.name: patch for patch in PATCHES}
+
+    for index, name in enumerate(cinder.spec.disabled_patches or ()):
+        path = f"spec.disabledPatches[{index}]"
+        if name not in patches:
+            hint = did_you_mean(name, patches) or f"choose from {', '.join(patches)}"
+            yield invalid(path, name, f"is not one of Moorage's patches; {hint}")
+        elif patches[name].guards_data:
+            yield f"{path}: {name} guards data. {patches[name].defect}; remove this entry unless your image has a fix"
+
+
 RULES: Final[tuple[Callable[[Cinder], Iterator[Finding]], ...]] = (
     _check_image,
     _check_connections,
@@ -184,5 +200,6 @@ RULES: Final[tuple[Callable[[Cinder], Iterator[Finding]], ...]] = (
     _check_urls,
     _check_text,
     _check_workloads,
+    _check_patches,
 )
 ADMISSION: Final = Admission(KIND, default, validate)

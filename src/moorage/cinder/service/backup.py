@@ -9,7 +9,7 @@ from typing import Final
 from moorage.cinder import ceph
 from moorage.cinder.catalog import option_types
 from moorage.cinder.types.service import GROUP, Cinder
-from moorage.cinder.workload import exports, pods
+from moorage.cinder.workload import exports, memory, pods
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import Export, monitor_container, service_probes
 from moorage.cinder.workload.names import BACKUP
@@ -70,8 +70,9 @@ def backup_files(
         )
         return Stalled("ConfigError", "; ".join(listed))
 
+    defaults = _REPORT_SOON | memory.backup_defaults(cinder, target.all_options)
     try:
-        files = {CONFIG_FILE: render_ini({"DEFAULT": {**_REPORT_SOON, **target.extra, **target.options}})}
+        files = {CONFIG_FILE: render_ini({"DEFAULT": defaults | target.all_options})}
     except UnsafeValue as error:
         return Stalled("ConfigError", str(error))
 

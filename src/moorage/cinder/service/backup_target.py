@@ -42,6 +42,10 @@ class BackupTarget:
         return f"{KIND.kind}/{self.backend.metadata.name}" if self.backend else self.path
 
     @property
+    def all_options(self) -> dict[str, str]:
+        return {**self.extra, **self.options}
+
+    @property
     def pool(self) -> CephPool | None:
         return self.storage if isinstance(self.storage, CephPool) else None
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.cinder.catalog import option_types
+from moorage.cinder.scripts import patches
 from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging, QueueType
 from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.edits import HeldChange
@@ -116,6 +117,8 @@ def _owned_sections(cinder: Cinder) -> Sections:
             "auth_endpoint": spec.keystone_endpoint,
         }
 
+    if spec.disabled_patches:
+        sections[patches.SECTION] = {patches.OPTION: ",".join(sorted(spec.disabled_patches))}
     if spec.delegation:
         sections["delegation_auth"] = delegation.options(spec.delegation)
     if ca_file := broker_ca_file(spec.messaging):

@@ -26,6 +26,7 @@ DENIED: Final = {
     ("default", "cluster"): "would enable active/active operation, which is not supported",
     ("default", "cinder_internal_tenant_project_id"): "is set by spec.internalTenant.projectID",
     ("default", "cinder_internal_tenant_user_id"): "is set by spec.internalTenant.userID",
+    ("moorage", "disabled_patches"): "is set by spec.disabledPatches",
     ("database", "connection"): "is a secret; use spec.database",
     ("keystone_authtoken", "password"): _USE_SERVICE_USER,
     ("service_user", "password"): _USE_SERVICE_USER,

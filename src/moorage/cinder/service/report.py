@@ -7,10 +7,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from moorage.cinder.combinations import backup_export_warnings, migration_warnings
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.findings import summarize
+from moorage.cinder.workload.memory import backup_warnings
 from moorage.cinder.workload.names import BACKUP
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS
 from moorage.core.conditions import Condition, false, find, true
@@ -31,6 +31,7 @@ from moorage.runtime.spec import Event, Report
 from . import verdict
 from .backup import BackupFiles, mounts_files
 from .backup_status import backup_check, held_backup_change
+from .combinations import backup_export_warnings, migration_warnings
 from .conf import overridden
 from .decide import GROUPS
 from .decide_backends import MAX_LISTED
@@ -95,8 +96,9 @@ _WARNED: Final = (
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
     "DatabaseSynced", "UpgradeStarted", "UpgradeComplete", "CinderBackendSkipped", "VolumeServiceDown",
-    "UnknownBackendOption", "SharedBackendStorage", "CephFileConflict", "MigrationDisabled", "ServiceRemoved",
-    "ServiceRemoveJobFailed", "VolumesLeftOnBackend", "ExtraConfigOwnedKeyOverride", *_WARNED, UNAVAILABLE, ABANDONED,
+    "UnknownBackendOption", "SharedBackendStorage", "CephFileConflict", "MigrationDisabled", "MemoryLimitTooLow",
+    "ServiceRemoved", "ServiceRemoveJobFailed", "VolumesLeftOnBackend", "ExtraConfigOwnedKeyOverride", *_WARNED,
+    UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, including those that the backend controller emits on the Cinder."""
 _STEPS: Final = {
@@ -228,6 +230,9 @@ def _events(state: CinderState, status: JsonObject) -> Iterator[Event]:
     if (target := state.backup_target) and target.nfs and target.backend:
         shared = backup_export_warnings(target.nfs.server, target.nfs.path, attached)
         yield from (Event("Warning", "SharedBackendStorage", text, target.backend.ref) for text in shared)
+    if target:
+        too_low = backup_warnings(state.cinder, target.all_options)
+        yield from (Event("Warning", "MemoryLimitTooLow", text) for text in too_low)
 
     users: dict[str, list[str]] = {}
     for backend in state.backends:

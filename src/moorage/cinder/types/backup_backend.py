@@ -38,7 +38,7 @@ class CinderBackupBackendSpec(Model):
     rbd: CephPool | None = field(None, doc="The pool; required for type RBD.")
     file_size: int = field(
         50 * 2**20,
-        doc="For NFS, the size in bytes of the files that hold a backup. The pod holds a few of them in memory.",
+        doc="For NFS, the size in bytes of the files that hold a backup. Larger files let fewer backups run at once.",
         minimum=2**20,
         format="int64",
         rules=(Rule("self % 32768 == 0", "must be a multiple of 32768, such as 52428800"),),

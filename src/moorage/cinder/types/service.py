@@ -339,6 +339,13 @@ class CinderSpec(Model):
     extra_config: dict[str, dict[str, str]] | None = field(
         None, doc="Options of cinder.conf by section; they override what the operator sets.", max_properties=64
     )
+    disabled_patches: tuple[str, ...] | None = field(
+        None,
+        doc="Names of Moorage's run-time patches of Cinder to turn off. A change restarts all services.",
+        max_items=64,
+        list_type="set",
+        example=["free-clone-sources"],
+    )
     target_cluster_ref: NameRef | None = field(None, doc="A registered cluster that runs the pods; default: this one.")
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(

@@ -2,20 +2,33 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
+from typing import Final
+
 from moorage.cinder.audit.facts import Facts, facts_of
 from moorage.cinder.audit.findings import Action
-from moorage.cinder.audit.images import DELETED_SUFFIX, Image
+from moorage.cinder.audit.images import DELETED_SUFFIX, Image, Storage
 from moorage.cinder.audit.snapshot import Snapshot
 from moorage.cinder.audit.volume import Volume
 from moorage.openstack.audit.findings import Repair
 
 from . import proof
+from .backups import restore_advice
 from .commands import TRASH_PERIOD, openstack, rbd, trash
 from .proof import Unproven, or_what_is_unknown
 
+_OWNERS: Final = {
+    r"[0-9a-f-]{36}_disk.*": "a disk of a Nova server",
+    r"[0-9a-f-]{36}": "a Glance image",
+    r"volume-.+\.backup\..+": "a backup of a volume",
+    r"csi-(vol|snap)-.+": "a Kubernetes volume of Ceph CSI",
+}
+"""By the names that other users of a pool give their images."""
+
 
 @or_what_is_unknown
-def find_image(facts: Facts) -> Repair:
+def find_image(snapshot: Snapshot, facts: Facts) -> Repair:
     volume = facts.volume
     match facts.copies:
         case [image] if image.is_deleted and image.id == volume.image_id and volume.backend in image.store.backends:
@@ -26,7 +39,7 @@ def find_image(facts: Facts) -> Repair:
         case []:
             return Repair(
                 "Check that the backend uses the right pool or export, and look in Ceph's trash. After a restore of the"
-                " database, the volume may have been deleted since the backup. Otherwise restore it from a backup"
+                f" database, the volume may have been deleted since. {restore_advice(snapshot, volume)}"
             )
         case copies:
             return Repair(f"Keep {proof.name_images(copies)}. It is unknown whether that has the volume's latest data")
@@ -72,7 +85,41 @@ def compare_copy(snapshot: Snapshot, volume: Volume, copy: Image) -> Repair:
     )
 
 
-def adopt_image(snapshot: Snapshot, image: Image) -> Repair:
+@or_what_is_unknown
+def finish_removal(storage: Storage, image: Image) -> Repair:
+    """The command names the image by its ID in Ceph's trash, so it cannot reach a new image of the same name."""
+    if not image.is_exact:
+        return _leave_alone(image)
+
+    proof.require_located(image)
+    for volume in storage.users_of(image):
+        raise Unproven(f"Keep it while volume {volume.id} exists, because it may have the rest of that volume's data")
+
+    remove = rbd(image, "trash", "rm", f"{image.store.pool}/{image.trash_id}")
+    return Repair(
+        "Its volume no longer uses it, and nobody can open it. Finish the removal", Action.FINISH_REMOVAL, remove
+    )
+
+
+def identify_image(snapshot: Snapshot, image: Image, namesakes: Sequence[Volume]) -> Repair:
+    """Advise on an image that no volume uses. `namesakes` have their ID in its name."""
+    if image.is_exact:
+        return _adopt(snapshot, image)
+    if namesakes and not _likely_owner(image):
+        return compare_copy(snapshot, namesakes[0], image)
+    return _leave_alone(image)
+
+
+def _likely_owner(image: Image) -> str:
+    return next((owner for pattern, owner in _OWNERS.items() if re.fullmatch(pattern, image.name)), "")
+
+
+def _leave_alone(image: Image) -> Repair:
+    owner = _likely_owner(image) or "the data of another user of this pool"
+    return Repair(f"Leave it alone. Cinder gives no volume such a name, so it is probably {owner}")
+
+
+def _adopt(snapshot: Snapshot, image: Image) -> Repair:
     if image.watchers:
         return Repair(
             "Leave it alone, because it is in use, perhaps by another cloud. Adoption renames an image, so its user"

@@ -48,7 +48,11 @@ def cancel_move(snapshot: Snapshot, volume: Volume) -> Repair:
 
     reset = {"os-reset_status": {"status": "available", "migration_status": "none"}}
     commands.append(volume_action(snapshot.client, volume, reset))
-    return Repair(f"The volume's data is in {source.place}. Cancel the move", Action.CANCEL_MOVE, commands)
+
+    advice = f"The volume's data is in {source.place}. Cancel the move"
+    if volume.status == "retyping":
+        advice += ". Its quota for the new type stays reserved for a day by default"
+    return Repair(advice, Action.CANCEL_MOVE, commands)
 
 
 @or_what_is_unknown

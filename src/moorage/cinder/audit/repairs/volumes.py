@@ -9,6 +9,7 @@ from moorage.cinder.audit.volume import Volume
 from moorage.openstack.audit.findings import Repair
 
 from . import proof
+from .backups import restore_advice
 from .commands import openstack, trash
 from .proof import Unproven, or_what_is_unknown
 
@@ -29,9 +30,15 @@ def repair_volume(snapshot: Snapshot, volume: Volume) -> Repair:
         case "error_restoring" | "restoring-backup":
             return Repair(
                 "The volume may be only partly restored, so do not reset it. Search the log of cinder-backup for its"
-                " ID. If the restore has failed, fix the cause, and restore the backup into a new volume"
+                f" ID, and fix the cause of any failure. {restore_advice(snapshot, volume)}"
             )
-        case "reserved" | "attaching" | "detaching":
+        case "reserved":
+            return Repair(
+                "Nova's state is unknown. `openstack --os-volume-api-version 3.27 volume attachment list --all-projects"
+                f" --volume-id {volume.id}` names the server. Unless that is shelved, detach the volume in Nova. If"
+                " Nova does not know the attachment, delete it with `volume attachment delete`"
+            )
+        case "attaching" | "detaching":
             return Repair(
                 "Nova's state is unknown. Find the server among the volume's attachments. Unless that is shelved,"
                 " detach the volume in Nova"

@@ -1,4 +1,4 @@
-"""Test a new image in a Job, against the drivers in use, the scheduler's plugins and the database."""
+"""Test a new image in a Job, against the drivers in use, the scheduler's plugins, our patches and the database."""
 
 from __future__ import annotations
 

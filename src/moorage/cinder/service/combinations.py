@@ -5,24 +5,40 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from moorage.core.meta import JsonObject, Key, key_of, text_at, value_at
+from moorage.cinder.types.service import KIND
+from moorage.cinder.workload.memory import backup_warnings
+from moorage.core.meta import JsonObject, Key, key_of, text_at
+
+from .backup_target import backup_target
 
 
 def find_warnings(admitted: Sequence[JsonObject]) -> Iterator[tuple[str, Key, str]]:
     """Yield each warning with the kind and key of the resource to change."""
     backends: defaultdict[Key, list[JsonObject]] = defaultdict(list)
+    targets: defaultdict[Key, list[JsonObject]] = defaultdict(list)
     for obj in admitted:
         if obj["kind"] == "CinderBackend":
             backends[_cinder_key(obj)].append(obj)
+        elif obj["kind"] == "CinderBackupBackend":
+            targets[_cinder_key(obj)].append(obj)
+
     for obj in admitted:
         if obj["kind"] == "Cinder":
-            found = migration_warnings(value_at(obj, "spec", "volume", "migrateTo"), backends[key_of(obj)])
+            found = _cinder_warnings(obj, backends[key_of(obj)], targets[key_of(obj)])
         elif obj["kind"] == "CinderBackupBackend":
             server, path = (text_at(obj, "spec", "nfs", name) for name in ("server", "path"))
             found = backup_export_warnings(server, path, backends[_cinder_key(obj)])
         else:
             continue
         yield from ((obj["kind"], key_of(obj), text) for text in found)
+
+
+def _cinder_warnings(obj: JsonObject, backends: Sequence[JsonObject], targets: Sequence[JsonObject]) -> Iterator[str]:
+    cinder = KIND.parse({**obj, "status": None})
+    yield from migration_warnings(cinder.spec.volume.migrate_to, backends)
+
+    if target := backup_target(cinder, targets):
+        yield from backup_warnings(cinder, target.all_options)
 
 
 def migration_warnings(migrate_to: object, backends: Sequence[JsonObject]) -> Iterator[str]:

@@ -1,0 +1,100 @@
+"""Compare the backups with their target. Only a backup service that Moorage runs reports on that."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject
+from moorage.core.remote_errors import RemoteError
+from moorage.openstack.audit.findings import Finding, Gap, Repair
+
+from . import findings
+from .backups import Backup, Target
+from .collect import ALL_PROJECTS, Collector
+from .storage import list_entries
+
+HOST: Final = "moorage-backups"
+"""The API forwards the list of manageable volumes of this host to the backup service."""
+PART: Final = "backups"
+
+
+def read_backups(collector: Collector) -> None:
+    snapshot = collector.snapshot
+    is_up = any(service.binary == "cinder-backup" and service.is_up for service in snapshot.services or ())
+
+    with collector.reading(PART):
+        entries = _listing(collector) if is_up else None
+        if entries is not None:
+            snapshot.backup_target = _target(entries)
+            snapshot.gaps += _unchecked(entries)
+        elif _has_no_backups(collector):
+            snapshot.backup_target = Target()
+        else:
+            reason = "only a backup service with Moorage's patches checks them" if is_up else "no backup service is up"
+            snapshot.gaps.append(Gap("unsupported", PART, reason))
+
+
+def backup_faults(target: Target) -> Iterator[Finding]:
+    for backup in target.backups:
+        if backup.missing:
+            advice = (
+                "Do not restore it. Check that the target is still the same pool or export. If it is, have the owner"
+                f" create a full backup of volume {backup.volume_id}, and then delete this one"
+            )
+            message = f"it is {backup.status}, but {backup.missing}"
+            yield findings.BACKUP_DATA_MISSING.found(backup.label, message, Repair(advice))
+
+        elif backup.status.startswith("error"):
+            advice = "`openstack volume backup show` gives the cause. Unless its owner needs it, delete the backup"
+            message = f"it is in {backup.status}, and may keep data on the target"
+            yield findings.BACKUP_ERROR.found(backup.label, message, Repair(advice))
+
+    for path in target.unknown:
+        advice = "Keep it if another cloud uses this target, or if the database was restored. It may be the only copy"
+        yield findings.BACKUP_DATA_UNKNOWN.found(
+            f"backup data {path}", "no backup in the database uses it", Repair(advice)
+        )
+
+
+def _listing(collector: Collector) -> list[JsonObject] | None:
+    try:
+        return list(list_entries(collector, HOST).values())
+    except RemoteError as error:
+        if error.status == 404:  # an unpatched API knows no such host
+            return None
+        raise
+
+
+def _has_no_backups(collector: Collector) -> bool:
+    try:
+        return not collector.api.get("/backups", ALL_PROJECTS | {"limit": "1"})["backups"]
+    except RemoteError as error:
+        if error.status in (403, 404):  # some clouds turn this API off
+            return False
+        raise
+
+
+def _target(entries: list[JsonObject]) -> Target:
+    backups = []
+    unknown = []
+
+    for entry in entries:
+        facts = entry["extra_info"]
+        if id := entry["cinder_id"]:
+            backups.append(Backup(id, facts["name"], facts["status"], facts["volume"], facts.get("missing")))
+        else:
+            unknown.append(facts["path"])
+
+    return Target(backups, unknown)
+
+
+def _unchecked(entries: list[JsonObject]) -> list[Gap]:
+    ids_by_reason = defaultdict(list)
+    for entry in entries:
+        if reason := entry["extra_info"].get("unchecked"):
+            ids_by_reason[reason].append(entry["cinder_id"])
+
+    return [Gap("unsupported", PART, f"{reason}: {join_limited(ids, 3)}") for reason, ids in ids_by_reason.items()]

@@ -1,0 +1,17 @@
+"""Advise a restore only from a backup whose data was seen."""
+
+from __future__ import annotations
+
+from moorage.cinder.audit.snapshot import Snapshot
+from moorage.cinder.audit.volume import Volume
+from moorage.core.listing import join_limited
+
+
+def restore_advice(snapshot: Snapshot, volume: Volume) -> str:
+    target = snapshot.backup_target
+    if target is None:
+        return "Before any restore, check the backups with `moorage cinder audit --compare-storage`"
+
+    if ids := [backup.id for backup in target.backups if backup.volume_id == volume.id and backup.has_data]:
+        return f"To get its data back, restore one of these backups into a new volume: {join_limited(ids, 3)}"
+    return "No backup of this volume was found with its data"

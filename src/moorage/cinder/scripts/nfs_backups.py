@@ -1,0 +1,112 @@
+"""Keep the backups on an NFS target restorable.
+
+A backup is a set of files with one prefix, and an index that lists them. An incremental backup has only the blocks that
+differ from its parent, so its restore needs every earlier backup of its chain.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from importlib import import_module
+from pathlib import PurePath
+from typing import TYPE_CHECKING, Any, NoReturn
+
+if TYPE_CHECKING or __package__:
+    from .patching import Function, nonblocking
+else:
+    from patching import Function, nonblocking
+
+DRIVER_MODULE = "cinder.backup.drivers.nfs"
+
+
+def refuse(reason: str) -> NoReturn:
+    raise import_module("cinder.exception").InvalidBackup(reason=reason)
+
+
+def _backups(**filters: str) -> list[Any]:
+    context = import_module("cinder.context").get_admin_context()
+    return list(import_module("cinder.objects").BackupList.get_all(context, filters))
+
+
+class Export:
+    def __init__(self, driver: Any) -> None:
+        self._driver = driver
+        self._whole: set[str] = set()
+        """The backups whose chains were found whole, so that an audit reads each chain once."""
+
+    def missing_data(self, backup: Any) -> str:
+        """Describe what a finished backup lacks, or return "" if its data is there."""
+        return self._missing_files(backup) or self.missing_parent(backup)
+
+    def missing_parent(self, backup: Any) -> str:
+        chain = []
+        id = backup.parent_id
+
+        while id and id not in self._whole:
+            parent = next(iter(_backups(id=id)), None)
+            if parent is None or parent.status == "deleting":
+                return f"the earlier backup {id} was deleted"
+            if missing := self._missing_files(parent):
+                return missing
+
+            chain.append(id)
+            id = parent.parent_id
+
+        self._whole.update(chain)
+        return ""
+
+    def _missing_files(self, backup: Any) -> str:
+        if not backup.service_metadata:
+            return f"backup {backup.id} was never written"
+
+        try:
+            index = self._driver._read_metadata(backup)
+        except (FileNotFoundError, ValueError):
+            return f"the index of backup {backup.id} is gone or damaged"
+
+        needed = {name for item in index["objects"] for name in item}
+        gone = needed - set(nonblocking(self._driver).get_container_entries(backup.container, backup.service_metadata))
+        return f"file {min(gone)} is gone" if gone else ""
+
+
+def back_up_on_whole_parent(back_up: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> Any:
+    if missing := Export(driver).missing_parent(backup):
+        refuse(f"{missing}; create a full backup")
+
+    return back_up(driver, backup, *args, **kwargs)
+
+
+def restore_unless_missing(restore: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> None:
+    if missing := Export(driver).missing_data(backup):
+        refuse(f"{missing}; restore another backup")
+
+    restore(driver, backup, *args, **kwargs)
+
+
+def stay_in_export(choose_folder: Function, driver: Any, backup: Any, container: str | None) -> Any:
+    """The user chooses the container, and the driver joins it to the export's path."""
+    folder = PurePath(container or "")
+    if folder.is_absolute() or ".." in folder.parts:
+        refuse("container must be a folder inside the backup export; leave it out, or give a relative path without ..")
+
+    return choose_folder(driver, backup, container)
+
+
+def delete_unless_parent(delete: Function, api: Any, context: Any, backup: Any, *args: Any, **kwargs: Any) -> None:
+    """Cinder looks for incremental backups only in the caller's project, which for an administrator is another one."""
+    is_on_nfs = (backup.service or "").startswith(DRIVER_MODULE)
+    if is_on_nfs and _backups(parent_id=backup.id):
+        context.authorize("backup:delete", target_obj=backup)
+        refuse("Incremental backups exist for this backup.")  # Cinder's own message
+
+    delete(api, context, backup, *args, **kwargs)
+
+
+def delete_fully(delete: Function, driver: Any, backup: Any) -> None:
+    """The driver reports success if it cannot list the files, as during an outage of the server."""
+    delete(driver, backup)
+
+    if backup.service_metadata:
+        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+            if driver.get_container_entries(backup.container, backup.service_metadata):
+                refuse("some of its files are left; repeat the deletion")

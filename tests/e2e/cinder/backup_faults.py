@@ -1,0 +1,452 @@
+"""Runs in the Cinder image: real drivers on a real database, with requests that lose data in an unpatched Cinder.
+
+Prints whether each rule holds. The volumes have only a few MiB, whatever their records say.
+"""
+
+import contextlib
+import datetime
+import inspect
+import os
+import subprocess
+import sys
+import time
+import tracemalloc
+import uuid
+from pathlib import Path
+from unittest import mock
+
+from in_image import ADMIN, rbd_driver, report  # first, because it prepares the threading library
+
+# isort: split
+
+import rados
+import rbd
+from os_brick.initiator import linuxrbd
+from oslo_config.cfg import CONF
+
+from cinder import context, exception, objects, rpc
+
+MIB = 2**20
+CEPH_CONF = "/etc/ceph/ceph.conf"
+EXPORT = Path("/tmp/export")
+RULES = []
+
+
+def rule(function):
+    RULES.append(function)
+    return function
+
+
+def ceph(*, patched=True):
+    from cinder.backup.drivers.ceph import CephBackupDriver
+
+    return (CephBackupDriver if patched else without_patches(CephBackupDriver))(ADMIN)
+
+
+def nfs(*, patched=True):
+    from cinder.backup.drivers.nfs import NFSBackupDriver
+
+    NFSBackupDriver._init_backup_repo_path = lambda _: str(EXPORT)
+    return (NFSBackupDriver if patched else without_patches(NFSBackupDriver))(ADMIN)
+
+
+def without_patches(driver):
+    originals = {name: inspect.unwrap(item) for name, item in vars(driver).items() if inspect.isfunction(item)}
+    originals["_get_volume_size_bytes"] = lambda *_: 8 * MIB
+    return type(driver.__name__, (driver,), {**originals, "__module__": driver.__module__})
+
+
+def new_record(**fields):
+    [default_type] = objects.VolumeTypeList.get_all(ADMIN)
+    volume = objects.Volume(
+        ADMIN, size=1, volume_type_id=default_type.id, user_id="user", project_id="project", **fields
+    )
+    volume.create()
+    return volume
+
+
+def new_volume(data=b"", size=8 * MIB):
+    volume = new_record()
+    rbd.RBD().create(VOLUMES, volume.name, size)
+    write(volume, data)
+    return volume
+
+
+def write(volume, data, offset=0):
+    with rbd.Image(VOLUMES, volume.name) as image:
+        image.write(data, offset)
+
+
+def read(volume, offset=0):
+    with rbd.Image(VOLUMES, volume.name) as image:
+        return image.read(offset, 8 * MIB).rstrip(b"\0")
+
+
+def connected(volume):
+    metadata = linuxrbd.RBDImageMetadata(rbd.Image(VOLUMES, volume.name), "volumes", "cinder", CEPH_CONF)
+    return contextlib.closing(linuxrbd.RBDVolumeIOWrapper(metadata))
+
+
+def back_up(driver, volume, *, of_snapshot=False, **fields):
+    """Keep the record as the backup manager does."""
+    service = f"{type(driver).__module__}.{type(driver).__name__}"
+    fields |= {"project_id": "project", "user_id": "user", "snapshot_id": str(uuid.uuid4()) if of_snapshot else None}
+    backup = objects.Backup(ADMIN, volume_id=volume.id, size=1, status="creating", service=service, **fields)
+    backup.create()
+
+    try:
+        with connected(volume) as source:
+            backup.update({"status": "available", **(driver.backup(backup, source) or {})})
+    except (exception.CinderException, rbd.Error) as error:
+        backup.update({"status": "error", "fail_reason": str(error)})
+
+    backup.save()
+    return backup
+
+
+def restored(driver, backup, volume=None, offset=0):
+    """Return the restored data, or None after a failure."""
+    volume = volume or new_volume(b"in use", 1024 * MIB)
+    backup.status = "restoring"
+    backup.save()
+
+    with contextlib.suppress(exception.CinderException, rbd.Error, OSError):
+        with connected(volume) as destination:
+            driver.restore(backup, volume.id, destination, False)
+        return read(volume, offset)
+    return None
+
+
+def delete(driver, backup):
+    driver.delete_backup(backup)
+    backup.destroy()
+
+
+def images_of(volume):
+    return [name for name in rbd.RBD().list(BACKUPS) if volume.id in name]
+
+
+def files_of(backup):
+    return sorted((EXPORT / backup.container).iterdir())
+
+
+def listing(driver):
+    """The facts that the audit gets, by backup ID or path."""
+    import report_backups
+
+    report_backups.PAGE_SIZE = 3
+    manager = mock.Mock(service=lambda _: driver, _is_our_backup=lambda item: type(driver).__name__ in item.service)
+    entries = []
+    while page := report_backups.list_backups(
+        manager, ADMIN, entries[-1]["reference"]["source-name"] if entries else ""
+    ):
+        entries += page
+    return {entry["cinder_id"] or entry["extra_info"]["path"]: entry["extra_info"] for entry in entries}
+
+
+def next_second():
+    """RADOS and the database store whole seconds."""
+    time.sleep(1.05 - time.time() % 1)
+
+
+def interrupt_removal(pool, name):
+    subprocess.run([sys.executable, "/mnt/interrupt_removal.py", CEPH_CONF, "cinder", pool, name], check=True)
+
+
+@rule
+def each_snapshot_has_its_own_backup():
+    volume = new_volume(b"1")
+    first = back_up(ceph(), volume, of_snapshot=True)
+    write(volume, b"2")
+    second = back_up(ceph(), volume, of_snapshot=True, parent_id=first.id)
+
+    contents = [restored(ceph(), second)]
+    delete(ceph(), second)
+    contents.append(restored(ceph(), first))
+    delete(ceph(), first)
+    return contents == [b"2", b"1"] and not images_of(volume)
+
+
+@rule
+def existing_backup_survives_failed_ones():
+    volume = new_volume(b"old")
+    existing = back_up(ceph(patched=False), volume, of_snapshot=True)
+
+    delete(ceph(), back_up(ceph(patched=False), volume, of_snapshot=True))
+    delete(ceph(), back_up(ceph(), volume, parent_id=existing.id))
+    content = restored(ceph(), existing)
+
+    delete(ceph(), existing)
+    return content == b"old" and not images_of(volume)
+
+
+@rule
+def unpatched_cinder_restores_old_and_new_backups():
+    volume = new_volume(b"old")
+    old = back_up(ceph(patched=False), volume, of_snapshot=True)
+    write(volume, b"new")
+    new = back_up(ceph(), volume, of_snapshot=True)
+
+    content = restored(ceph(patched=False), new)
+    delete(ceph(patched=False), new)
+    return (content, restored(ceph(patched=False), old)) == (b"new", b"old")
+
+
+@rule
+def interrupted_deletion_of_a_backup_finishes():
+    volume = new_volume(b"data")
+    backup = back_up(ceph(patched=False), volume, of_snapshot=True)
+    interrupt_removal("backups", *images_of(volume))
+
+    delete(ceph(), backup)
+    return not images_of(volume)
+
+
+@rule
+def interrupted_deletion_of_a_volume_finishes():
+    volume = new_volume(b"data")
+    interrupt_removal("volumes", volume.name)
+
+    rbd_driver().delete_volume(volume)
+    return volume.name not in rbd.RBD().list(VOLUMES)
+
+
+@rule
+def deletion_fails_during_an_nfs_outage():
+    backup = back_up(nfs(), new_volume(b"data"))
+    with mock.patch("os.listdir", side_effect=TimeoutError), contextlib.suppress(TimeoutError):
+        delete(nfs(), backup)
+    return not backup.deleted
+
+
+@rule
+def deleted_incremental_backup_leaves_no_data():
+    volume = new_volume(b"kept")
+    full = back_up(ceph(), volume)
+    write(volume, b"discarded", 4 * MIB)
+    delete(ceph(), back_up(ceph(), volume, parent_id=full.id))
+
+    with rbd.Image(VOLUMES, volume.name) as image:
+        image.discard(4 * MIB, 4 * MIB)
+    return restored(ceph(), back_up(ceph(), volume, parent_id=full.id)) == b"kept"
+
+
+@rule
+def unusable_parent_is_explained():
+    volume = new_volume(b"data")
+    of_snapshot = back_up(ceph(), volume, of_snapshot=True)
+    return "create a full backup" in back_up(ceph(), volume, parent_id=of_snapshot.id).fail_reason
+
+
+@rule
+def damaged_chain_is_not_continued():
+    volume = new_volume(b"data")
+    full = back_up(nfs(), volume)
+    files_of(full)[0].unlink()
+    return back_up(nfs(), volume, parent_id=full.id).status == "error"
+
+
+@rule
+def administrator_cannot_delete_a_parent():
+    from cinder.backup.api import API
+
+    volume = new_volume(b"data")
+    full = back_up(nfs(), volume)
+    incremental = back_up(nfs(), volume, parent_id=full.id)
+
+    api = API()
+    api._get_available_backup_service_host = lambda *_: "cinder"
+    api.backup_rpcapi.delete_backup = lambda _, backup: delete(nfs(), backup)
+    with contextlib.suppress(exception.InvalidBackup):
+        api.delete(context.RequestContext("admin", "another", roles=["admin"]), full)
+    return restored(nfs(), incremental) == b"data"
+
+
+@rule
+def backup_stays_in_the_export():
+    statuses = [back_up(nfs(), new_volume(), container=name).status for name in ("/tmp/pod", "../beside", "a/b")]
+    return statuses == ["error", "error", "available"]
+
+
+@rule
+def backup_in_another_pool_restores():
+    return restored(ceph(), back_up(ceph(), new_volume(b"data"), container="volumes")) == b"data"
+
+
+def replaced_backup():
+    """Return an earlier release's destroyed backup, and the later one that has an image of the same name."""
+    volume = new_volume(b"lost")
+    lost = back_up(ceph(patched=False), volume, of_snapshot=True)
+    back_up(ceph(patched=False), volume, parent_id=lost.id)
+
+    next_second()
+    write(volume, b"later")
+    return lost, back_up(ceph(patched=False), volume, of_snapshot=True)
+
+
+@rule
+def lost_backup_does_not_restore_other_data():
+    lost, later = replaced_backup()
+    return (restored(ceph(), lost), restored(ceph(), later)) == (None, b"later")
+
+
+@rule
+def deleting_a_lost_backup_keeps_its_successor():
+    lost, later = replaced_backup()
+    delete(ceph(), lost)
+    return restored(ceph(), later) == b"later"
+
+
+@rule
+def backup_in_a_copied_pool_restores():
+    volume = new_volume(b"data")
+    now = datetime.datetime.now(datetime.UTC)
+    backup, _failed = (
+        back_up(ceph(patched=False), volume, of_snapshot=True, created_at=now - datetime.timedelta(days))
+        for days in (9, 8)
+    )
+
+    next_second()
+    [name] = images_of(volume)
+    rbd.RBD().rename(BACKUPS, name, volume.id)
+    with rbd.Image(BACKUPS, volume.id) as image:
+        image.copy(BACKUPS, name)
+    return restored(ceph(), backup) == b"data"
+
+
+@rule
+def damaged_chain_overwrites_nothing():
+    volume = new_volume(b"1")
+    full = back_up(nfs(), volume)
+    write(volume, b"2")
+    incremental = back_up(nfs(), volume, parent_id=full.id)
+    files_of(incremental)[0].unlink()
+
+    return (restored(nfs(), incremental, volume), read(volume)) == (None, b"2")
+
+
+@rule
+def listing_names_lost_and_unknown_data_on_ceph():
+    lost, later = replaced_backup()
+    whole, cut, forgotten = (back_up(ceph(), new_volume()) for _ in range(3))
+    forgotten.destroy()
+    with rbd.Image(BACKUPS, f"volume-{cut.volume_id}.backup.{cut.id}") as image:
+        image.remove_snap(next(iter(image.list_snaps()))["name"])
+
+    facts = listing(ceph())
+    paths = "".join(item.get("path", "") for item in facts.values())
+    is_missing = [bool(facts[backup.id]["missing"]) for backup in (lost, cut, later, whole)]
+    is_unknown = [backup.volume_id in paths for backup in (forgotten, later, whole)]
+    return (is_missing, is_unknown) == ([True, True, False, False], [True, False, False])
+
+
+@rule
+def listing_names_lost_and_unknown_data_on_nfs():
+    volume = new_volume(b"data")
+    whole, cut, forgotten = (back_up(nfs(), volume, container=name) for name in ("own", None, None))
+    after_cut, orphaned = (back_up(nfs(), volume, parent_id=parent.id) for parent in (cut, forgotten))
+    on_ceph = back_up(ceph(), volume)
+    files_of(cut)[0].unlink()
+    forgotten.destroy()
+
+    facts = listing(nfs())
+    paths = "".join(item.get("path", "") for item in facts.values())
+    is_missing = [bool(facts[backup.id]["missing"]) for backup in (cut, after_cut, orphaned, whole)]
+    is_unknown = [backup.id in paths for backup in (forgotten, whole)]
+    return (is_missing, is_unknown) == ([True, True, True, False], [True, False]) and "unchecked" in facts[on_ceph.id]
+
+
+@rule
+def volume_keeps_only_snapshots_of_existing_backups():
+    volume = new_volume(b"data")
+    kept = back_up(ceph(), volume)
+    delete(ceph(), back_up(ceph(), volume))
+    latest = back_up(ceph(), volume)
+
+    with rbd.Image(VOLUMES, volume.name) as image:
+        return [snapshot["name"].split(".")[1] for snapshot in image.list_snaps()] == [kept.id, latest.id]
+
+
+@rule
+def restore_keeps_the_end_of_an_encrypted_volume():
+    volume = new_volume(size=1026 * MIB)
+    write(volume, b"end", 1025 * MIB)
+    backup = back_up(ceph(), volume, encryption_key_id=str(uuid.uuid4()))
+    return restored(ceph(), backup, new_volume(), 1025 * MIB) == b"end"
+
+
+@rule
+def chain_continues_with_and_without_patches():
+    volume = new_volume()
+    chain = []
+    for step, patched in enumerate((False, True, False)):
+        write(volume, b"x", step * MIB)
+        chain.append(back_up(nfs(patched=patched), volume, parent_id=chain[-1].id if chain else None))
+
+    copied_one_block = [backup.object_count for backup in chain[1:]] == [1, 1]
+    return copied_one_block and restored(nfs(), chain[-1]) == read(volume)
+
+
+@rule
+def checksums_need_no_memory():
+    """Small blocks give this volume as many checksums as one of 4 GiB has."""
+    volume = new_volume()
+    driver = nfs()
+    driver.sha_block_size_bytes = 64
+    full = back_up(driver, volume)
+
+    tracemalloc.start()
+    incremental = back_up(driver, volume, parent_id=full.id)
+    peak = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    return incremental.status == "available" and peak < 16 * MIB
+
+
+@rule
+def repeated_request_keeps_the_volume():
+    from cinder.volume.manager import VolumeManager
+
+    manager = VolumeManager("cinder.volume.drivers.rbd.RBDDriver", "backend", host="cinder@backend")
+    manager.driver = rbd_driver()
+    manager.driver.set_initialized()
+    manager.stats = {"pools": {}}
+
+    volume = new_record(status="creating", host="cinder@backend#backend", attach_status="detached")
+    first, second = (objects.Volume.get_by_id(ADMIN, volume.id) for _ in range(2))
+    request = {
+        "request_spec": objects.RequestSpec(volume_id=volume.id),
+        "filter_properties": {"retry": {"num_attempts": 1}},
+    }
+
+    manager.create_volume(ADMIN, first, **request)
+    write(volume, b"data")
+    with contextlib.suppress(rbd.Error):
+        manager.create_volume(ADMIN, second, **request)
+    return volume.name in rbd.RBD().list(VOLUMES) and read(volume) == b"data"
+
+
+def outcomes():
+    from cinder.db import migration
+
+    migration.db_sync()
+    rpc.init(CONF)
+    EXPORT.mkdir()
+
+    for function in RULES:
+        if not selected or function.__name__ in selected:
+            yield function.__name__, function()
+
+
+os.environ.update(
+    OS_DATABASE__CONNECTION="sqlite:////tmp/cinder.db",
+    OS_DEFAULT__TRANSPORT_URL="fake:/",
+    OS_DEFAULT__BACKUP_FILE_SIZE=str(MIB),
+    OS_DEFAULT__BACKUP_CEPH_CHUNK_SIZE=str(8 * MIB),
+    OS_DEFAULT__STATE_PATH="/tmp",
+    OS_OSLO_CONCURRENCY__LOCK_PATH="/tmp",
+)
+selected = sys.argv[1:]
+
+with rados.Rados(rados_id="cinder", conffile=CEPH_CONF) as cluster:
+    VOLUMES, BACKUPS = map(cluster.open_ioctx, ("volumes", "backups"))
+    report(outcomes)

@@ -1,0 +1,114 @@
+"""Send many requests at once, and measure the service's container. One machine enforces no memory limit."""
+
+import asyncio
+import random
+
+import pytest
+from tests.e2e.cinder.backup_model.client import TENANT, Client
+from tests.e2e.cinder.backup_model.site import CEPH_TARGET, NFS_TARGET, site
+from tests.e2e.cinder.backup_model.storage import Storage
+from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
+from tests.e2e.cinder.containers import BACKUP, Container
+from tests.e2e.cinder.deployment import session
+from tests.e2e.cinder.stand_ins import IMAGE, stand_ins
+
+from moorage.demo.openstack import log_in_as_admin
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
+MIB = 2**20
+LIMIT_MIB = 1024
+REQUESTS = 20
+SITES = {"ceph20": (CURRENT, CEPH_TARGET), "nfs": (DEFAULT, NFS_TARGET)}
+
+
+@pytest.fixture(scope="module", params=SITES)
+def deployment(request, tmp_path_factory):
+    with site(tmp_path_factory.mktemp("cinder"), *SITES[request.param], backends=("fast",)) as running:
+        # A restore writes its zeros, and the cluster has only 20 GiB.
+        running.ceph.run("ceph", "osd", "pool", "set", "fast", "compression_mode", "force")
+        yield running
+
+
+@pytest.fixture
+def api(deployment):
+    return Client(deployment, TENANT)
+
+
+@pytest.fixture(scope="module")
+def data():
+    """It fills several chunks, and cannot be compressed."""
+    return random.Random(0).randbytes(110 * MIB)
+
+
+def all_available(api, kind, ids):
+    assert [api.outcome(kind, id, limit=900) for id in ids] == ["available"] * len(ids)
+    return ids
+
+
+def within_limit(container, work, send):
+    with container.sampling_memory() as samples:
+        result = send()
+
+    print(f"{REQUESTS} {work}: from {samples[0]} to {max(samples)} MiB")
+    assert samples[0] < max(samples) < LIMIT_MIB
+    return result
+
+
+def create_volumes(api, sources):
+    return all_available(api, "volume", [api.create("volume", size=1, volume_type="fast", **item) for item in sources])
+
+
+def test_backups_and_restores_stay_within_the_limit(deployment, api, data):
+    storage = Storage(deployment)
+    container = Container(deployment, BACKUP)
+
+    def checksums(ids):
+        return [storage.checksums(api.show("volume", id)) for id in ids]
+
+    def back_up():
+        return all_available(api, "backup", [api.create("backup", volume_id=id) for id in volumes])
+
+    def restore_over_volumes():
+        for backup, volume in zip(backups, volumes, strict=True):
+            api.restore(backup, volume)
+        all_available(api, "volume", volumes)
+        all_available(api, "backup", backups)
+
+    volumes = create_volumes(api, [{}] * REQUESTS)
+    for id in volumes:
+        storage.fill(api.show("volume", id), id.encode() + data)
+    expected = checksums(volumes)
+    backups = within_limit(container, "backups", back_up)
+
+    for id in volumes:
+        storage.write(api.show("volume", id), {0: "damage", 200: "damage"})
+    within_limit(container, "restores over their volumes", restore_over_volumes)
+    assert checksums(volumes) == expected
+
+    for id in volumes:
+        api.call("DELETE", f"/volumes/{id}")
+    sources = [{"backup_id": id} for id in backups]
+    copies = within_limit(container, "restores into new volumes", lambda: create_volumes(api, sources))
+    assert checksums(copies) == expected
+
+
+async def test_image_conversions_stay_within_the_limit(deployment, api, data):
+    async with session(deployment) as cluster:
+        url = await cluster.url()
+    admin = await log_in_as_admin(url, {"system": {"all": True}})
+
+    def convert():
+        container = Container(deployment, "fast")
+        sources = [{"imageRef": IMAGE["id"]}] * REQUESTS
+        within_limit(container, "volumes from an image", lambda: create_volumes(api, sources))
+
+    async with stand_ins(url, admin.token) as others:
+        others.image_data = data
+        others.download_allowed.set()
+
+        glance = await admin.create("service", type="image", name="glance")
+        for interface in ("public", "internal"):
+            endpoint = {"interface": interface, "region_id": "RegionOne", "url": f"{others.url}/glance"}
+            await admin.create("endpoint", service_id=glance, **endpoint)
+
+        await asyncio.to_thread(convert)
