@@ -330,7 +330,7 @@ def test_backups_of_an_unpatched_cinder_are_not_seen_and_fail_nothing(fake, tmp_
 
     status, report = json_result(tmp_path, fake.environment, "audit", "--compare-storage")
 
-    assert (status, unseen(report)) == (0, ["backups", "cinder.conf"])
+    assert (status, report["complete"], unseen(report)) == (0, True, ["backups", "cinder.conf"])
 
 
 @pytest.mark.parametrize(("status", "images"), [("error_restoring", [image()]), ("available", [])])

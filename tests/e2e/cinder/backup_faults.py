@@ -9,6 +9,7 @@ import inspect
 import os
 import subprocess
 import sys
+import threading
 import time
 import tracemalloc
 import uuid
@@ -229,6 +230,26 @@ def deleted_incremental_backup_leaves_no_data():
     with rbd.Image(VOLUMES, volume.name) as image:
         image.discard(4 * MIB, 4 * MIB)
     return restored(ceph(), back_up(ceph(), volume, parent_id=full.id)) == b"kept"
+
+
+@rule
+def simultaneous_backups_keep_their_own_data():
+    volume = new_volume(b"1")
+    full = back_up(ceph(), volume)
+    second = threading.Thread(target=lambda: back_up(ceph(), volume, parent_id=full.id))
+    driver = ceph()
+    transfer = driver._rbd_diff_transfer
+
+    def let_second_overtake(*args, **kwargs):
+        write(volume, b"2")
+        second.start()
+        second.join(timeout=15)  # it ends in time only if it does not wait for its turn
+        transfer(*args, **kwargs)
+
+    driver._rbd_diff_transfer = let_second_overtake
+    first = back_up(driver, volume, parent_id=full.id)
+    second.join()
+    return restored(ceph(), first) == b"1"
 
 
 @rule

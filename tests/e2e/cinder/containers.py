@@ -68,7 +68,7 @@ class Container:
         finished = threading.Event()
 
         def sample():
-            while not finished.wait(0.05):
+            while not finished.wait(0.1):
                 samples.append(self.memory_mib())
 
         thread = threading.Thread(target=sample)

@@ -18,14 +18,19 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)
 MIB = 2**20
 LIMIT_MIB = 1024
 REQUESTS = 20
+NFS_REQUESTS = 7
+"""Each compresses or writes a whole GiB. This is still over twice as many as may run at once."""
 SITES = {"ceph20": (CURRENT, CEPH_TARGET), "nfs": (DEFAULT, NFS_TARGET)}
 
 
 @pytest.fixture(scope="module", params=SITES)
-def deployment(request, tmp_path_factory):
-    with site(tmp_path_factory.mktemp("cinder"), *SITES[request.param], backends=("fast",)) as running:
-        # A restore writes its zeros, and the cluster has only 20 GiB.
-        running.ceph.run("ceph", "osd", "pool", "set", "fast", "compression_mode", "force")
+def site_name(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def deployment(site_name, tmp_path_factory):
+    with site(tmp_path_factory.mktemp("cinder"), *SITES[site_name], backends=("fast",)) as running:
         yield running
 
 
@@ -49,7 +54,7 @@ def within_limit(container, work, send):
     with container.sampling_memory() as samples:
         result = send()
 
-    print(f"{REQUESTS} {work}: from {samples[0]} to {max(samples)} MiB")
+    print(f"{work}: from {samples[0]} to {max(samples)} MiB")
     assert samples[0] < max(samples) < LIMIT_MIB
     return result
 
@@ -58,7 +63,7 @@ def create_volumes(api, sources):
     return all_available(api, "volume", [api.create("volume", size=1, volume_type="fast", **item) for item in sources])
 
 
-def test_backups_and_restores_stay_within_the_limit(deployment, api, data):
+def test_backups_and_restores_stay_within_the_limit(site_name, deployment, api, data):
     storage = Storage(deployment)
     container = Container(deployment, BACKUP)
 
@@ -74,7 +79,7 @@ def test_backups_and_restores_stay_within_the_limit(deployment, api, data):
         all_available(api, "volume", volumes)
         all_available(api, "backup", backups)
 
-    volumes = create_volumes(api, [{}] * REQUESTS)
+    volumes = create_volumes(api, [{}] * (NFS_REQUESTS if site_name == "nfs" else REQUESTS))
     for id in volumes:
         storage.fill(api.show("volume", id), id.encode() + data)
     expected = checksums(volumes)

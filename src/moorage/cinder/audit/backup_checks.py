@@ -26,7 +26,7 @@ def read_backups(collector: Collector) -> None:
     is_up = any(service.binary == "cinder-backup" and service.is_up for service in snapshot.services or ())
 
     with collector.reading(PART):
-        entries = _listing(collector) if is_up else None
+        entries = _listing(collector) if is_up and snapshot.is_run_by_moorage else None
         if entries is not None:
             snapshot.backup_target = _target(entries)
             snapshot.gaps += _unchecked(entries)
@@ -34,7 +34,7 @@ def read_backups(collector: Collector) -> None:
             snapshot.backup_target = Target()
         else:
             reason = "only a backup service with Moorage's patches checks them" if is_up else "no backup service is up"
-            snapshot.gaps.append(Gap("unsupported", PART, reason))
+            snapshot.gaps.append(Gap("outside-api", PART, reason))
 
 
 def backup_faults(target: Target) -> Iterator[Finding]:
@@ -97,4 +97,4 @@ def _unchecked(entries: list[JsonObject]) -> list[Gap]:
         if reason := entry["extra_info"].get("unchecked"):
             ids_by_reason[reason].append(entry["cinder_id"])
 
-    return [Gap("unsupported", PART, f"{reason}: {join_limited(ids, 3)}") for reason, ids in ids_by_reason.items()]
+    return [Gap("outside-api", PART, f"{reason}: {join_limited(ids, 3)}") for reason, ids in ids_by_reason.items()]

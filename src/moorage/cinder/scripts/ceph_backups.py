@@ -165,6 +165,12 @@ def delete_own_data(delete: Function, driver: Any, backup: Any, base_name: str |
                 finish_removal(pool.ioctx, name)
 
 
+def back_up_in_turn(back_up: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> Any:
+    """The API accepts two simultaneous requests for one volume, which would then write to the same image."""
+    with import_module("oslo_concurrency.lockutils").lock(f"moorage-backup-{backup.volume_id}", external=True):
+        return back_up(driver, backup, *args, **kwargs)
+
+
 def start_from_parent(
     prepare: Function, driver: Any, backup: Any, base_name: str, length: int, source_rbd_image: Any, volume_id: str
 ) -> Any:

@@ -140,6 +140,7 @@ PATCHES = (
             "backup": [
                 _READS_CEPH_BACKUPS,
                 _READS_NFS_BACKUPS,
+                wrap(f"{_CEPH_TARGET}._backup_rbd", ceph_backups.back_up_in_turn),
                 wrap(f"{_CEPH_TARGET}._incremental_rbd_backup", ceph_backups.start_from_parent),
                 wrap(f"{_NFS_TARGET}.backup", nfs_backups.back_up_on_whole_parent),
             ],

@@ -9,6 +9,7 @@ The rules:
 """
 
 import json
+import time
 from dataclasses import dataclass
 
 from tests.e2e.cinder.backup_model.client import GONE, TENANT, Client, Refused
@@ -246,7 +247,8 @@ class Model:
         before = self.storage.state(store)
 
         def interrupt(kind, id):
-            while self.storage.state(store) == before:
+            deadline = time.monotonic() + 10  # overwriting existing objects changes no listing
+            while self.storage.state(store) == before and time.monotonic() < deadline:
                 if self.api.has_settled(kind, id):
                     return False
 

@@ -22,6 +22,9 @@ def site(folder, pair, target, backends=BACKENDS):
     with deployed(folder, pair=pair, volume={"migrateTo": ["NFS", "RBD"], **QUICK_STOP}) as deployment:
         asyncio.run(_attach(deployment, backends, target))
         add_tenant(deployment)
+
+        # Many copies write their zeros, and the cluster has only 20 GiB.
+        deployment.ceph.run("ceph", "config", "set", "osd", "bluestore_compression_mode", "force")
         yield deployment
 
     (deployment.ceph.folder / "osd" / "block").unlink()  # it can have 20 GiB by now

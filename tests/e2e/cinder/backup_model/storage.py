@@ -1,5 +1,6 @@
 """Read and write the pools and exports directly, as a hypervisor and a storage administrator would."""
 
+import errno
 import hashlib
 import json
 import os
@@ -30,6 +31,24 @@ def _checksum(data):
     """Zeros at the end do not count, and are quicker to compare than to hash."""
     head, tail = data[:4096], data[4096:]
     return hashlib.sha256(head if ZEROS.startswith(tail) else data).hexdigest()
+
+
+def _allocated(file):
+    """Yield the number and the bytes of each object that is not a hole, without any hole at its end."""
+    for number in range(OBJECTS):
+        start = number * OBJECT
+        if _next_data(file, start) < start + OBJECT:
+            has_tail = _next_data(file, start + 4096) < start + OBJECT
+            yield number, os.pread(file, OBJECT if has_tail else 4096, start)
+
+
+def _next_data(file, offset):
+    try:
+        return os.lseek(file, offset, os.SEEK_DATA)
+    except OSError as error:
+        if error.errno != errno.ENXIO:
+            raise
+        return OBJECTS * OBJECT
 
 
 def backend_of(volume):
@@ -81,8 +100,7 @@ class Storage:
 
         assert path.stat().st_size == OBJECTS * OBJECT
         with path.open("rb") as file:
-            objects = enumerate(iter(lambda: file.read(OBJECT), b""))
-            return {number: _checksum(data) for number, data in objects if data != ZEROS}
+            return {number: _checksum(data) for number, data in _allocated(file.fileno()) if not ZEROS.startswith(data)}
 
     def state(self, store):
         """A value that changes when data is added or removed."""

@@ -14,4 +14,4 @@ def restore_advice(snapshot: Snapshot, volume: Volume) -> str:
 
     if ids := [backup.id for backup in target.backups if backup.volume_id == volume.id and backup.has_data]:
         return f"To get its data back, restore one of these backups into a new volume: {join_limited(ids, 3)}"
-    return "No backup of this volume was found with its data"
+    return "No backup of this volume was found with its data. Restore no backup that this audit reports"
