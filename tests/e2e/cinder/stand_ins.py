@@ -5,7 +5,6 @@ import contextlib
 import hashlib
 import uuid
 from dataclasses import dataclass, field
-from functools import cached_property
 
 import aiohttp
 from aiohttp import web
@@ -21,6 +20,8 @@ IMAGE = {
     "visibility": "public",
     "disk_format": "raw",
     "container_format": "bare",
+    "size": len(IMAGE_DATA),
+    "checksum": hashlib.md5(IMAGE_DATA).hexdigest(),
     "min_disk": 0,
     "min_ram": 0,
 }
@@ -34,14 +35,9 @@ class StandIns:
     keystone: str
     token: str
     url: str = ""
-    image_data: bytes = IMAGE_DATA
     requests: list = field(default_factory=list)
     download_started: asyncio.Event = field(default_factory=asyncio.Event)
     download_allowed: asyncio.Event = field(default_factory=asyncio.Event)
-
-    @cached_property
-    def image(self):
-        return IMAGE | {"size": len(self.image_data), "checksum": hashlib.md5(self.image_data).hexdigest()}
 
     def to(self, path):
         return [(user, status, body) for user, called, status, body in self.requests if called.startswith(path)]
@@ -59,7 +55,7 @@ class StandIns:
         if request.path == f"{IMAGE_PATH}/file":
             self.download_started.set()
             await self.download_allowed.wait()
-            return web.Response(body=self.image_data)
+            return web.Response(body=IMAGE_DATA)
         body = await request.json() if request.can_read_body else None
         status, result = self._respond(request.path, {role["name"] for role in token["roles"]}, body)
         self.requests.append((token["user"]["name"], request.path, status, body))
@@ -75,10 +71,10 @@ class StandIns:
             secret = {"secret_ref": f"{self.url}/barbican/v1/secrets/{uuid.uuid4()}"}
             return (202, order) if body else (200, {**order, **secret, "type": "key", "status": "ACTIVE", "meta": {}})
         if path == "/glance/v2/schemas/image":
-            return 200, {"name": "image", "properties": {name: {} for name in self.image}}
+            return 200, {"name": "image", "properties": {name: {} for name in IMAGE}}
         if path == "/glance/versions":
             return 200, {"versions": [{"id": "v2.16", "status": "CURRENT"}]}
-        return (200, self.image) if path == IMAGE_PATH else (404, {})
+        return (200, IMAGE) if path == IMAGE_PATH else (404, {})
 
 
 @contextlib.asynccontextmanager

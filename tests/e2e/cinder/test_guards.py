@@ -133,6 +133,16 @@ def test_rules_break_without_their_patch(outcomes, patch):
     assert outcomes("backup_faults.py", *CONTROLS[patch], without=patch) == dict.fromkeys(CONTROLS[patch], False)
 
 
+def test_conversions_wait_for_their_turn(outcomes):
+    limited = outcomes("conversions.py")
+    unlimited = outcomes("conversions.py", without="limit-conversions")
+    print(limited, unlimited)
+
+    assert (limited["finished"], limited["at once"]) == (20, 4)
+    assert limited["peak"] < min(1024, unlimited["peak"])
+    assert unlimited["at once"] > 4
+
+
 def test_each_patch_that_guards_data_has_a_control():
     with_own_test = {"never-shrink", "whole-moves", "restore-zeros"}
     assert {patch.name for patch in PATCHES if patch.guards_data} <= with_own_test | CONTROLS.keys()

@@ -1,6 +1,5 @@
 """Send many requests at once, and measure the service's container. One machine enforces no memory limit."""
 
-import asyncio
 import random
 
 import pytest
@@ -9,10 +8,6 @@ from tests.e2e.cinder.backup_model.site import CEPH_TARGET, NFS_TARGET, site
 from tests.e2e.cinder.backup_model.storage import Storage
 from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 from tests.e2e.cinder.containers import BACKUP, Container
-from tests.e2e.cinder.deployment import session
-from tests.e2e.cinder.stand_ins import IMAGE, stand_ins
-
-from moorage.demo.openstack import log_in_as_admin
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 MIB = 2**20
@@ -95,25 +90,3 @@ def test_backups_and_restores_stay_within_the_limit(site_name, deployment, api, 
     sources = [{"backup_id": id} for id in backups]
     copies = within_limit(container, "restores into new volumes", lambda: create_volumes(api, sources))
     assert checksums(copies) == expected
-
-
-async def test_image_conversions_stay_within_the_limit(deployment, api, data):
-    async with session(deployment) as cluster:
-        url = await cluster.url()
-    admin = await log_in_as_admin(url, {"system": {"all": True}})
-
-    def convert():
-        container = Container(deployment, "fast")
-        sources = [{"imageRef": IMAGE["id"]}] * REQUESTS
-        within_limit(container, "volumes from an image", lambda: create_volumes(api, sources))
-
-    async with stand_ins(url, admin.token) as others:
-        others.image_data = data
-        others.download_allowed.set()
-
-        glance = await admin.create("service", type="image", name="glance")
-        for interface in ("public", "internal"):
-            endpoint = {"interface": interface, "region_id": "RegionOne", "url": f"{others.url}/glance"}
-            await admin.create("endpoint", service_id=glance, **endpoint)
-
-        await asyncio.to_thread(convert)

@@ -1,6 +1,6 @@
 """Fit the number of concurrent backups, restores and image conversions to their container's memory limit.
 
-The figures are in MiB, and rounded up from the peaks that tests/e2e/cinder/test_memory.py measures.
+The figures are in MiB. They leave a margin above the peaks in test_memory.py and test_guards.py of tests/e2e/cinder.
 """
 
 from __future__ import annotations
