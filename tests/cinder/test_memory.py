@@ -3,8 +3,7 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.cinder.test_admission import case_named
-from tests.cinder.test_backup import EXPORT, POOL
+from tests.keystone.folders import CASES, plain
 
 from moorage.cinder.service.backup_target import backup_target
 from moorage.cinder.service.combinations import find_warnings
@@ -12,7 +11,9 @@ from moorage.cinder.types.service import KIND
 from moorage.cinder.workload import memory
 
 MIB = 2**20
-MINIMAL = case_named("cinder-service", "minimal")["object"]
+MINIMAL = plain(CASES / "cinder-service" / "admission" / "00-minimal" / "given.yaml")["object"]
+EXPORT = {"server": "localhost", "path": "/backups"}
+POOL = {"pool": "p", "user": "u", "monitors": ["localhost"], "networks": ["127.0.0.0/8"], "keySecretRef": {"name": "k"}}
 OPERATIONS = "backup_max_operations"
 
 
@@ -37,7 +38,7 @@ def warned_fields(*resources):
     return [text.partition(":")[0] for _, _, text in find_warnings(resources)]
 
 
-CASES = {
+SETTINGS = {
     "Ceph": (cinder(), target(), "4", False),
     "NFS": (cinder(), target("NFS"), "3", False),
     "higher limit": (cinder("2Gi"), target(), "11", False),
@@ -52,9 +53,9 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("name", SETTINGS)
 def test_operations_follow_the_limit(name):
-    service, backend, operations, warns = CASES[name]
+    service, backend, operations, warns = SETTINGS[name]
 
     assert defaults(service, backend).get(OPERATIONS) == operations
     assert warned_fields(service, backend) == ["spec.backup.deployment.resources.limits.memory"] * warns

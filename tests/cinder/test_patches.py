@@ -9,7 +9,7 @@ from types import ModuleType
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
-from tests.cinder.test_admission import case_named
+from tests.keystone.folders import CASES, plain
 
 from moorage.cinder import SYSTEM
 from moorage.cinder.scripts import memory_guards
@@ -75,7 +75,7 @@ def test_mismatch_names_its_target_and_changes_nothing(driver, name):
 
 
 def cinder_without(*patches):
-    cinder = case_named("cinder-service", "minimal")["object"]
+    cinder = plain(CASES / "cinder-service" / "admission" / "00-minimal" / "given.yaml")["object"]
     return cinder | {"spec": cinder["spec"] | {"disabledPatches": list(patches)}}
 
 
