@@ -236,19 +236,23 @@ def deleted_incremental_backup_leaves_no_data():
 def simultaneous_backups_keep_their_own_data():
     volume = new_volume(b"1")
     full = back_up(ceph(), volume)
-    second = threading.Thread(target=lambda: back_up(ceph(), volume, parent_id=full.id))
+    second_finished = threading.Event()
     driver = ceph()
     transfer = driver._rbd_diff_transfer
 
+    def second_backup():
+        back_up(ceph(), volume, parent_id=full.id)
+        second_finished.set()
+
     def let_second_overtake(*args, **kwargs):
         write(volume, b"2")
-        second.start()
-        second.join(timeout=15)  # it ends in time only if it does not wait for its turn
+        threading.Thread(target=second_backup).start()
+        second_finished.wait(15)  # it ends in time only if it does not wait for its turn
         transfer(*args, **kwargs)
 
     driver._rbd_diff_transfer = let_second_overtake
     first = back_up(driver, volume, parent_id=full.id)
-    second.join()
+    assert second_finished.wait(60)
     return restored(ceph(), first) == b"1"
 
 
