@@ -10,9 +10,11 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -71,6 +73,9 @@ class GoModule:
         return all((self.bin / program).exists() for program in self.programs)
 
     def install(self) -> None:
+        self._build_in(TOOLS / self.name)
+
+    def _build_in(self, folder: Path) -> None:
         self.bin.mkdir(parents=True, exist_ok=True)
         flags = ["-gcflags", f"all=-dwarf=false {self.gcflags}", "-ldflags", f"-s -w {self.ldflags}"]
         # The compiler spends much of its time collecting garbage.
@@ -79,10 +84,37 @@ class GoModule:
             partial = self.bin / f".{program}.{os.getpid()}"
             try:
                 command = ["go", "build", *flags, "-o", str(partial), package]
-                subprocess.run(command, cwd=TOOLS / self.name, env=environment, check=True)
+                subprocess.run(command, cwd=folder, env=environment, check=True)
                 partial.rename(self.bin / program)
             finally:
                 partial.unlink(missing_ok=True)
+
+
+class Spire(GoModule):
+    """SPIRE with only the plugins that the tests configure. The others need cloud SDKs, most of the code to compile."""
+
+    module = "github.com/spiffe/spire"
+    plugins = ("disk", "jointoken", "memory", "unix")
+
+    def install(self) -> None:
+        with tempfile.TemporaryDirectory() as scratch:
+            folder = shutil.copytree(TOOLS / self.name, Path(scratch, "build"))
+            source = shutil.copytree(_download(self.module, self.version, folder), Path(scratch, "source"))
+            subprocess.run(["chmod", "-R", "u+w", source], check=True)  # Go keeps its downloads read-only
+
+            for catalog in source.glob("pkg/*/catalog/*.go"):
+                catalog.write_text(self._without_other_plugins(catalog.read_text()))
+
+            subprocess.run(["go", "mod", "edit", f"-replace={self.module}={source}"], cwd=folder, check=True)
+            self._build_in(folder)
+
+    def _without_other_plugins(self, catalog: str) -> str:
+        """A catalog has one line that imports a plugin, and one that lists it."""
+        for name in re.findall(r"(?m)^\t\t(\w+)\.BuiltIn\(\),$", catalog):
+            if name not in self.plugins:
+                catalog = re.sub(rf'(?m)^\t({name} ".+"|".+/{name}")\n', "", catalog)
+                catalog = catalog.replace(f"\t\t{name}.BuiltIn(),\n", "")
+        return catalog
 
 
 @dataclass(frozen=True)
@@ -105,12 +137,17 @@ class GoManifests:
 
     def install(self) -> None:
         CACHE.mkdir(parents=True, exist_ok=True)
-        command = ["go", "mod", "download", f"{self.module}@v{self.version}"]
-        subprocess.run(command, cwd=CACHE, check=True)
-
-        modules = subprocess.run(["go", "env", "GOMODCACHE"], check=True, stdout=subprocess.PIPE, text=True).stdout
-        folder = Path(modules.strip(), command[-1], self.folder)
+        folder = _download(self.module, self.version, CACHE) / self.folder
         self.file.write_text("\n---\n".join(file.read_text() for file in sorted(folder.glob("*.yaml"))))
+
+
+def _download(module: str, version: str, folder: Path) -> Path:
+    """Return the source of a Go module. If `folder` has a go.sum, Go checks the download against it."""
+    release = f"{module}@v{version}"
+    subprocess.run(["go", "mod", "download", release], cwd=folder, check=True)
+
+    modules = subprocess.run(["go", "env", "GOMODCACHE"], check=True, stdout=subprocess.PIPE, text=True).stdout
+    return Path(modules.strip(), release)
 
 
 def _kubernetes(version: str) -> CondaPackages:
@@ -148,7 +185,7 @@ SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "rabbitmq": CondaPackages("rabbitmq", "4.2.5", ("rabbitmq-server=4.2.5",)),
     "python": CondaPackages("python", "3.14.8", ("python=3.14.8",)),
     # SPIRE's SQLite driver needs cgo.
-    "spire": GoModule("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
+    "spire": Spire("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
     "opa": CondaPackages("opa", "1.17.0", ("opa=1.17.0",)),
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
