@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import json
 import signal
-from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Callable
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -15,6 +15,7 @@ from urllib.request import urlopen
 from tests.real.etcd import BINARY, built, healthy
 from tests.real.ports import free_port, holds
 from tests.real.process import Command, Process, poll
+from tests.real.relay import Relay
 
 
 @dataclass(eq=False)
@@ -48,7 +49,6 @@ class Cluster:
     def __init__(self) -> None:
         self.members = [Member(f"etcd{number}") for number in range(3)]
         self._isolated: Member | None = None
-        self._links: dict[asyncio.Task, asyncio.StreamWriter] = {}
 
     async def leader(self) -> Member:
         async with asyncio.timeout(30):
@@ -69,51 +69,28 @@ class Cluster:
             if member.process.child.poll() is not None:
                 member.process = member.command.start()
 
-    async def _proxy(self, target: Member, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    def new_link_to(self, target: Member) -> Callable[[bytes], bool]:
+        """Return the filter for one connection between members."""
         ends = {target}
 
-        async def copy(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
-            with suppress(OSError):
-                while data := await source.read(65536):
-                    # Every Raft request names its sender in this header.
-                    ends.update(m for m in self.members if f"X-Peerurls: {m.proxy_url}\r".encode() in data)
-                    if self._isolated in ends or sink.is_closing():
-                        break
-                    sink.write(data)
-            sink.close()
+        def is_connected(data: bytes) -> bool:
+            # Every Raft request names its sender in this header.
+            ends.update(member for member in self.members if f"X-Peerurls: {member.proxy_url}\r".encode() in data)
+            return self._isolated not in ends
 
-        self._links[asyncio.current_task()] = writer
-        with suppress(OSError):
-            upstream_reader, upstream_writer = await asyncio.open_connection("127.0.0.1", target.peer_port)
-            await asyncio.gather(copy(reader, upstream_writer), copy(upstream_reader, writer))
-        writer.close()
-        del self._links[asyncio.current_task()]
-
-    async def _close_links(self) -> None:
-        for writer in self._links.values():
-            writer.close()
-        await asyncio.gather(*self._links)
-
-
-async def _close_proxy(proxy: asyncio.Server) -> None:
-    """Empty the backlog first: asyncio leaks a connection that it accepts just before its server closes."""
-    reader, writer = await asyncio.open_connection(*proxy.sockets[0].getsockname())
-    writer.write_eof()
-    await reader.read()  # connections are accepted in order, and the stopped members open no more
-    writer.close()
-    await writer.wait_closed()
-    proxy.close()
+        return is_connected
 
 
 @asynccontextmanager
 async def etcd_cluster(folder: Path, *flags: str) -> AsyncIterator[Cluster]:
     cluster = Cluster()
     async with AsyncExitStack() as stack:
-        stack.push_async_callback(cluster._close_links)
+        # Relays have their own threads. In the event loop, a blocking call of a test would cost the cluster its leader.
         for member in cluster.members:
-            proxy = await asyncio.start_server(partial(cluster._proxy, member), "127.0.0.1", 0)
-            stack.push_async_callback(_close_proxy, proxy)
-            member.proxy_url = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
+            relay = Relay(("127.0.0.1", member.peer_port), new_filter=partial(cluster.new_link_to, member)).start()
+            stack.callback(relay.stop)
+            member.proxy_url = f"http://{relay.address}"
+
         peers = ",".join(f"{member.name}={member.proxy_url}" for member in cluster.members)
         for member in cluster.members:
             argv = [

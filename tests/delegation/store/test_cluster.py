@@ -19,8 +19,7 @@ UNAVAILABLE = (503, "temporarily_unavailable")
 
 
 @pytest.fixture
-async def cluster(cloud, alice, tmp_path):
-    assert alice.token  # logging in blocks the event loop, which later carries the peer traffic
+async def cluster(tmp_path):
     async with etcd_cluster(tmp_path / "etcd") as running:
         yield running
 

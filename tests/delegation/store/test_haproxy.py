@@ -128,7 +128,6 @@ async def test_keystones_tokens_pass_without_the_store(cloud, alice, tmp_path, f
             await service.register(jwt=True)
             grant = await service.grant(alice)
 
-            # This event loop carries etcd's peer traffic, so everything that blocks runs in a thread.
             with ExitStack() as stack:
                 pool = Pool(tmp_path, cloud, stack)
                 redeem = partial(pool.redeem, service, grant)
