@@ -13,6 +13,8 @@ PYTEST = $(PY) -m pytest -n $(JOBS) --dist loadfile $(if $(DURATIONS),--duration
 LOCAL := not e2e and not conformance and not soak and not acceptance
 # Folders in which most tests start a server or a subprocess.
 NOT_UNIT := cli compatibility conformance delegation/integrations docs e2e export real
+# CI installs the wheels only once. `make installed` and `make acceptance` run these files too.
+FURTHER_INSTALLATIONS := bounds first_run pins
 COMPILE = $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 $(if $(UPGRADE),--upgrade)
 DIST ?= dist
 
@@ -86,11 +88,11 @@ conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA 
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m "conformance and not record and not soak and not acceptance" $(or $(TESTS),tests/conformance tests/delegation tests/e2e/drill tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema)
 
-servers: .venv/.ready  ## run e2e, installed and conformance in one session, which is faster than one after the other
+servers: .venv/.ready  ## run e2e, conformance and the README on the installed wheels, in one session that shares servers
 	@$(APT) $(TEST_SERVERS) python3-venv uidmap jq lua5.1 $(JAVA)
 	@$(PY) tools/conformance.py
 	@$(PY) tools/keycloak.py
-	@$(PYTEST) -m "(e2e or conformance) and not record and not soak and not acceptance" $(or $(TESTS),--with-installed tests)
+	@$(PYTEST) -m "(e2e or conformance) and not record and not soak and not acceptance" $(or $(TESTS),--with-installed $(FURTHER_INSTALLATIONS:%=--ignore=tests/installed/test_%.py) tests)
 
 contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (environment: POCKETID_URL, POCKETID_API_KEY_FILE)
 	@echo "These tests create and delete users, groups, clients and APIs on the server at POCKETID_URL."
@@ -101,7 +103,7 @@ acceptance: .venv/.ready  ## run the slow suites, and the tests on other release
 	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud cinder-csi opentofu tofu-provider
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
-	@$(if $(TESTS),,$(PY) -m pytest -m acceptance tests/installed)
+	@$(if $(TESTS),,$(PY) -m pytest tests/installed)
 	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/pythons.py)
 
 record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.36 (built once), and renew the recordings

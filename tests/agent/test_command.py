@@ -92,6 +92,9 @@ async def test_a_signal_that_another_thread_receives_is_passed_on(start, url, to
     async with asyncio.timeout(30):
         assert await process.stdout.readline() == b"SIGHUP\n"
 
+    process.terminate()  # the command then logs in, so the service must still be running
+    assert (await finish(process)).code == 3
+
 
 async def test_an_interrupt_is_not_repeated_on_a_terminal(url, token_file):
     """Ctrl-C reaches the command by itself. The test signals only the agent, so that a repetition is visible."""

@@ -131,6 +131,7 @@ async def test_an_upgrade_follows_cinders_rolling_procedure(tmp_path):
         assert {"UpgradeStarted", "UpgradeComplete"} <= set(harness.reasons())
 
 
+@pytest.mark.acceptance
 async def test_a_crash_during_an_upgrade_converges(tmp_path):
     async def state(harness):
         return await release_status(harness), await Harness.state(harness)

@@ -99,6 +99,7 @@ def test_default_machine_is_used_only_without_any_kubeconfig(tmp_path):
         assert "kubeconfig not found" in done.stderr, done.args
 
 
+@pytest.mark.acceptance
 def test_concurrent_starts_both_succeed(data):
     argv = [sys.executable, "-m", "moorage.cli", "up", "--detach", "--data", data]
     with ThreadPoolExecutor() as pool:
@@ -114,6 +115,7 @@ def test_start_that_loses_the_race_leaves_no_process(data, monkeypatch):
         assert loser.poll() is not None
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("option", ["--port={}", "--metrics-bind=127.0.0.1:{}", "--publish=openstack/keystone={}"])
 def test_failed_start_prints_its_cause(option, data, moorage):
     with socket.create_server(("127.0.0.1", 0)) as taken:

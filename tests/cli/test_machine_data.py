@@ -195,7 +195,7 @@ def test_no_publish_forgets_the_ports(listens_after_start, tmp_path):
     assert remembered_options(data) == ({}, {})
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 def test_a_restart_keeps_its_options_until_they_are_cleared(listens_after_start, tmp_path):
     port = unused_port()
     data = tmp_path / "data"

@@ -74,6 +74,7 @@ def machine(moorage, tmp_path):
     return Machine(moorage, tmp_path / "data")
 
 
+@pytest.mark.acceptance
 def test_printed_unit_keeps_its_ports_after_a_rollback(machine):
     machine.serves(machine.by_hand(PUBLISH))
     unit = machine.printed_unit(*machine.options(METRICS))
@@ -110,12 +111,14 @@ def test_damaged_record_warns_when_printing_and_stops_no_unit(machine, moorage):
     assert machine.serves(machine.printed_unit(*machine.options(PUBLISH))) == {PUBLISH}
 
 
+@pytest.mark.acceptance
 def test_removal_from_a_released_unit_closes_the_ports(machine):
     assert machine.serves(machine.released_unit(METRICS, PUBLISH)) == {METRICS, PUBLISH}
     assert machine.serves(machine.released_unit()) == set()
     assert machine.serves(machine.released_unit()) == set()
 
 
+@pytest.mark.acceptance
 def test_removal_from_a_handwritten_unit_closes_the_port(machine, tmp_path):
     systemd = {"NOTIFY_SOCKET": str(tmp_path / "notify")}
 
@@ -123,6 +126,7 @@ def test_removal_from_a_handwritten_unit_closes_the_port(machine, tmp_path):
     assert machine.serves(machine.by_hand(), **systemd) == set()
 
 
+@pytest.mark.acceptance
 def test_unit_of_0_4_inherits_only_published_ports(machine):
     machine.remember(PUBLISH, file="published.json")
 
@@ -131,6 +135,7 @@ def test_unit_of_0_4_inherits_only_published_ports(machine):
     assert machine.serves(machine.released_unit()) == {PUBLISH}
 
 
+@pytest.mark.acceptance
 def test_unit_of_0_5_keeps_the_remembered_options(machine):
     machine.remember(METRICS, PUBLISH)
 

@@ -26,7 +26,7 @@ from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
 from moorage.node.images.store import ImageStore, default_cache
 
 RECORDED = (*RELEASES, *(f"{release}-backup" for release in RELEASES[1:]))  # 0.1.0 had no backups
-SERVED_IN_CI = (RELEASES[0], RELEASES[-1])
+SERVED_IN_CI = (RELEASES[-1],)
 
 
 @pytest.fixture(params=RECORDED)

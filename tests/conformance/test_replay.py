@@ -15,7 +15,7 @@ from tests.conformance.scenario import Case, areas
 CASES = [case for area in areas() for case in area.cases]
 
 
-@pytest.mark.slow
+@pytest.mark.acceptance
 @pytest.mark.parametrize("case", CASES, ids=[case.id for case in CASES])
 def test_embedded_server_responds_as_recorded(
     case: Case, ours: Target, record_property: Callable[[str, object], None]

@@ -45,6 +45,7 @@ async def test_links_search_and_diagram_work(site):
     assert [url for url in requested if not url.startswith((site, "data:", "blob:"))] == []
 
 
+@pytest.mark.acceptance
 async def test_front_page_fits_and_monitoring_files_download(site):
     async with chromium() as browser, profile(browser) as page:
         await page.set_viewport_size({"width": 1366, "height": 768})
@@ -62,6 +63,7 @@ async def test_front_page_fits_and_monitoring_files_download(site):
             assert text == (ROOT / "deploy/monitoring" / name).read_text()
 
 
+@pytest.mark.acceptance
 async def test_menu_leads_to_the_reference_examples_and_values(site):
     async with chromium() as browser, profile(browser) as page:
         await page.goto(site)
@@ -76,6 +78,7 @@ async def test_menu_leads_to_the_reference_examples_and_values(site):
             assert text in await page.locator("article").inner_text()
 
 
+@pytest.mark.acceptance
 async def test_commands_name_the_repository_and_warnings_are_callouts(site):
     async with chromium() as browser, profile(browser) as page:
         await page.goto(f"{site}guides/install/")

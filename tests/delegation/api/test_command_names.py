@@ -12,7 +12,7 @@ from tests.delegation.workloads import harness as workloads
 
 from moorage.core.errors import InputError
 
-pytestmark = [pytest.mark.e2e, pytest.mark.filterwarnings("ignore:.*[Ii]nflux")]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.filterwarnings("ignore:.*[Ii]nflux")]
 REFUSED = (InputError, CommandError)
 
 

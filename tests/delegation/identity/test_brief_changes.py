@@ -14,7 +14,7 @@ from moorage.delegation.grants.grace import MISSING_GRACE
 from moorage.delegation.identity.account import RETRY_SOON, check_account
 from moorage.delegation.maintenance import maintain
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance]
 
 
 @contextmanager

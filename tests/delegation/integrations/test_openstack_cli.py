@@ -61,6 +61,7 @@ async def test_create_show_list_and_delete(run, service, cloud):
     assert (await service.redeem(grant)).error == (400, "invalid_grant")
 
 
+@pytest.mark.acceptance
 async def test_revoke_operations(run, service, cloud):
     user = cloud.user("member")
     first, second = [await service.exchange(user.login(user.scope)) for _ in range(2)]
@@ -70,12 +71,14 @@ async def test_revoke_operations(run, service, cloud):
     assert (await service.renew(second.token)).error == (400, "invalid_grant")
 
 
+@pytest.mark.acceptance
 async def test_errors_name_the_fix(run, service):
     assert "OS_DELEGATION_ENDPOINT" in await run("list", endpoint="", fails=True)
     await service.register("twin", delegation={"display_name": "heat"})
     assert service.client_ids["twin"] in await run("create heat", fails=True)
 
 
+@pytest.mark.acceptance
 async def test_lists_follow_pagination(service, alice):
     created = [(await service.grant(alice))["id"] for _ in range(3)]
     client = Client(Session(Token(service.public, alice.token)), service.public)

@@ -117,6 +117,7 @@ async def test_an_expired_assertion_is_remembered_while_clock_skew_would_admit_i
     assert await redeem_on(nodes.values(), grant, assertion=text) == [REPLAYED] * 3
 
 
+@pytest.mark.acceptance
 @pytest.mark.case("T83")
 @pytest.mark.case("T84")
 async def test_quotas_hold_across_nodes_and_a_crash(cluster, nodes, alice):

@@ -272,6 +272,7 @@ async def test_a_wrong_broker_password_is_named_and_not_rolled_out(api):
     assert await api.rollouts("cinder") == rollouts
 
 
+@pytest.mark.acceptance
 async def test_a_database_of_an_older_release_is_not_migrated_without_consent(api):
     login = secret_data(await api.client.get(resources.SECRETS, api.key("cinder-db")))
     address = (await api.client.get(resources.SERVICES, api.key("mariadb")))["spec"]["clusterIP"]

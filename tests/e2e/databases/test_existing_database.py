@@ -12,7 +12,7 @@ from tests.real.mariadb import mariadb
 
 from moorage.kube import resources
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 ENDPOINTS = {f"{name}Endpoint": f"http://127.0.0.1:9/{name}/v3" for name in ("public", "internal", "admin")}
 OLDER_REVISION = "e8725d6fa226"
 

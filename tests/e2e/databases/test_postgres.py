@@ -14,7 +14,7 @@ from tests.real.postgres import Postgres, postgres
 
 from moorage.openstack.adoption.job import CONSENT
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")
@@ -56,7 +56,6 @@ async def test_wrong_password_is_reported_until_it_is_fixed(
     await api.until(KEYSTONE, "keystone", holds("Ready"))
 
 
-@pytest.mark.acceptance
 async def test_consent_covers_only_the_listed_changes(moorage_up, database, api):
     documents = on_server(database, moorage_up.directory, 1)
     await api.apply(documents)

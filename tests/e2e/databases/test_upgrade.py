@@ -17,7 +17,7 @@ from tests.real.mariadb import mariadb
 from moorage.kube import resources
 from moorage.kube.errors import ApiError
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")

@@ -167,15 +167,15 @@ def _export_rows(kind, name):
     )
 
 
-def _password_row(field, secret, change, characters, outage, in_ci=()):
+def _password_row(field, secret, change, characters, outage):
     rotation = partial(_password_rotation, secret, change, characters)
-    return Row("Cinder", "cinder", field, partial(_wrong_secret, secret), outage, rotation, in_ci=in_ci)
+    return Row("Cinder", "cinder", field, partial(_wrong_secret, secret), outage, rotation)
 
 
 _cinder_row = partial(_field_row, "Cinder", "cinder")
 _STAYS_OPEN = "open connections outlive a changed password, so the row of the host stops the server"
 ROWS = (
-    _password_row("spec.messaging.secretRef", "cinder-broker", _set_broker_password, "é", _STAYS_OPEN, in_ci=("typo",)),
+    _password_row("spec.messaging.secretRef", "cinder-broker", _set_broker_password, "é", _STAYS_OPEN),
     _password_row(
         "spec.serviceUser.secretRef", "cinder-service-user", _set_service_password, "/\\$é", _service_role_removed
     ),

@@ -267,7 +267,6 @@ ROWS = (
         typo=partial(wrong_secret, "acme-client", "clientSecret", "keystone-secert"),
         outage=partial(changed_client, secret="expired"),
         rotation=new_secret,
-        in_ci=("typo", "outage"),
     ),
     row(ACME, "spec.oidc.endpoints.tokenEndpoint", outage=missing_realm),
     *(row(ACME, f"spec.oidc.endpoints.{name}") for name in manifests.ENDPOINTS if name != "tokenEndpoint"),

@@ -13,7 +13,7 @@ from .cinder import ROWS, set_service_password_at
 from .cinder_site import cinder_site
 from .drill import exercises, status_of
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +22,6 @@ def site(tmp_path_factory):
         yield running
 
 
-@pytest.mark.acceptance
 def test_bootstrap_gives_a_new_service_password_to_keystone(site):
     site.select("Cinder", "cinder")
     site.patch(CINDER, "cinder", {"spec": {"bootstrap": {"adminPasswordSecretRef": {"name": "keystone-admin"}}}})
@@ -60,7 +59,6 @@ def change_password_between_probes(site, password):
     site.machine.start()
 
 
-@pytest.mark.acceptance
 def test_probes_do_not_lock_the_service_user_through_restarts(site, lockout_policy):
     def refusals():
         return status_of(site, "Cinder", "cinder")["health"].get("refusals")

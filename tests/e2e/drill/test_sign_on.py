@@ -5,7 +5,7 @@ import pytest
 from .drill import exercises
 from .sign_on import ROWS, open_site
 
-pytestmark = [pytest.mark.e2e, pytest.mark.conformance, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.conformance, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")

@@ -17,7 +17,7 @@ from moorage.keystone.backend.ldap.api_config import api_config
 from moorage.keystone.backend.ldap.variant import validated_section
 from moorage.keystone.backend.render import project
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +26,7 @@ def directory(tmp_path_factory):
         yield server
 
 
-@pytest.fixture(scope="module", params=[30, pytest.param(25, marks=pytest.mark.acceptance)])
+@pytest.fixture(scope="module", params=[30, 25])
 def cloud(request, tmp_path_factory, directory):
     options = {"authority": Authority(), "domain_configurations_from_database": True, "start": False}
     with existing_cloud(tmp_path_factory.mktemp("cloud"), release=request.param, **options) as server:
@@ -186,7 +186,6 @@ async def test_domain_with_sql_users_is_refused(env, cloud, directory):
     assert cloud.admin_request("GET", f"/domains/{domain}/config").status == 404
 
 
-@pytest.mark.acceptance
 async def test_paged_logins_recover_after_a_directory_restart(tmp_path, cloud):
     """Its own directory has its own connection pool, whose lifetime is fixed at the first use."""
     use_database(cloud, True)
@@ -201,7 +200,6 @@ async def test_paged_logins_recover_after_a_directory_restart(tmp_path, cloud):
         poll(lambda: all(can_log_in(cloud, "paged") for _ in range(6)), what="logins work again", limit=90)
 
 
-@pytest.mark.acceptance
 @pytest.mark.parametrize("step", STEPS)
 async def test_every_crash_point_converges(tmp_path, cloud, directory, step):
     use_database(cloud, True)

@@ -10,7 +10,7 @@ import pytest
 from tests.e2e.federation import login_failures
 from tests.e2e.federation.standalone import StandaloneKeystone
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(300)]
 PAGE = Path(__file__).parents[3] / "docs" / "guides" / "cannot-log-in.md"
 OF_KEYSTONE = (
     login_failures.foreign_dashboard,

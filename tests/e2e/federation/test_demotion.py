@@ -17,7 +17,7 @@ from tests.real.existing_cloud import CLOUD
 from moorage.apiserver.patch import merge_patch
 from moorage.keystone.types.backend import FORCE_ROLLOUT
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 ADMIN = {"admin", "manager", "member", "reader"}
 EVERYONE = {"remote": [{"type": "OIDC-sub"}], "local": [{"user": {"id": "{0}"}}]}
 
@@ -91,7 +91,6 @@ async def test_switch_waits_for_hand_made_roles_and_then_demotes(current, tmp_pa
         assert roles_of(provider.scoped(provider.login("ann"))) == {"reader"}
 
 
-@pytest.mark.acceptance
 async def test_keystone_without_schema_3_still_gets_the_edit(oldest, tmp_path):
     provider = Provider(oldest, "unsupported")
     provider.create([EVERYONE, granting("admin")], "1.0")
@@ -104,7 +103,6 @@ async def test_keystone_without_schema_3_still_gets_the_edit(oldest, tmp_path):
     assert roles_of(provider.scoped(provider.login("ann", "admins"))) == {"reader"}
 
 
-@pytest.mark.acceptance
 @pytest.mark.parametrize("release", ["current", "oldest"])
 def test_advice_of_plan_and_audit_takes_the_role_away(release, request, tmp_path):
     cloud = request.getfixturevalue(release)
@@ -136,7 +134,6 @@ def test_advice_of_plan_and_audit_takes_the_role_away(release, request, tmp_path
     assert "admin" not in roles_of(provider.use(credential))
 
 
-@pytest.mark.acceptance
 @pytest.mark.parametrize(("release", "kept"), [("current", set()), ("oldest", ADMIN)])
 def test_leaving_the_last_mapped_group(release, kept, request):
     provider = Provider(request.getfixturevalue(release), "groups")
@@ -151,7 +148,6 @@ def test_leaving_the_last_mapped_group(release, kept, request):
     assert roles_of(provider.use(credential)) == kept
 
 
-@pytest.mark.acceptance
 async def test_hold_finds_the_users_in_a_domain_with_a_directory(current, tmp_path):
     provider = Provider(current, "shared")
     provider.create([EVERYONE], "1.0")

@@ -28,7 +28,7 @@ from tests.real.process import TICK
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 FEDERATED = (ACME, BETA, CORP)
 PROVIDER, INSIDE = "127.0.0.10", "127.0.0.13"
 """The address that the operator may fetch from, and another local one that it must not contact."""

@@ -11,7 +11,7 @@ from tests.e2e.federation.browser import Browser
 from tests.e2e.federation.federated_keystone import ACME, BETA, CORP, PROTOCOLS, USERS, protected
 from tests.e2e.federation.standalone import standalone_keystone
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(300)]
 PREFIX = "/cloud.a/identity"
 
 

@@ -16,7 +16,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.kube import resources
 from moorage.kube.errors import Invalid
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(300)]
 
 MARK = "ran-by-a-shell"
 SHELL_SNIPPETS = (

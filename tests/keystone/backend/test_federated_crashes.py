@@ -112,6 +112,7 @@ async def state(env: Harness) -> Any:
     }
 
 
+@pytest.mark.acceptance
 @pytest.mark.case("S4", "K4")
 async def test_rename_after_a_crash_leaves_no_orphans(tmp_path: Path) -> None:
     begun: set[int] = set()

@@ -60,6 +60,7 @@ def _containers(live: JsonObject) -> list[str]:
     return [item["name"] for item in live["spec"]["template"]["spec"]["containers"]]
 
 
+@pytest.mark.acceptance
 @pytest.mark.case("P1", "S1")
 @pytest.mark.parametrize("order", list(itertools.permutations(TYPES)), ids="-".join)
 async def test_each_detach_rolls_once_and_removes_only_its_own_parts(client: Client, order: tuple[str, ...]) -> None:

@@ -404,6 +404,7 @@ async def _switching(client: Client) -> AsyncIterator[KeystoneHarness]:
         yield env
 
 
+@pytest.mark.acceptance
 @pytest.mark.case("P5")
 @pytest.mark.timeout(600)
 async def test_every_crash_point_of_attach_converges(tmp_path: Path) -> None:
@@ -416,6 +417,7 @@ async def test_every_crash_point_of_detach_converges(tmp_path: Path) -> None:
     assert await every_crash_point(harness_factory(tmp_path, _detaching), KeystoneHarness.drive, state) > 5
 
 
+@pytest.mark.acceptance
 @pytest.mark.case("P5")
 @pytest.mark.timeout(600)
 async def test_every_crash_point_of_a_rollover_converges(tmp_path: Path) -> None:

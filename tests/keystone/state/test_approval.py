@@ -181,6 +181,7 @@ def names_in(cloud):
     return {id: obj["name"] for id, obj in objects.items() if "trial" not in obj["name"]}
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("seed", SEEDS)
 async def test_every_write_was_in_the_last_printed_plan(site, seed):
     rng = random.Random(seed)
