@@ -15,6 +15,7 @@ from moorage.keystone import KINDS
 pytestmark = [pytest.mark.conformance, pytest.mark.timeout(600)]
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("serve", [kubernetes, embedded])
 def test_moorage_and_kubectl_can_apply_the_same_objects(serve, tmp_path):
     text = "---\n".join(file.read_text() for file in sorted(EXAMPLE.glob("*.yaml")))

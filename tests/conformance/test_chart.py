@@ -338,6 +338,7 @@ def is_ready(port):
     return False
 
 
+@pytest.mark.acceptance
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
 def test_one_system_in_one_namespace_becomes_ready_with_the_charts_roles(api, tmp_path, system):
     documents = rendered(*NO_OPERATOR, f"systems.{system.name}=true", "watchNamespace=default")

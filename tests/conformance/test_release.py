@@ -60,6 +60,7 @@ def test_a_malformed_registry_is_refused(tmp_path, registry):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.acceptance
 def test_one_generate_run_spreads_a_new_version(tmp_path):
     for folder in ("deploy", "docs", "examples", "locks", "packages", "src", "tools"):
         shutil.copytree(ROOT / folder, tmp_path / folder, ignore=shutil.ignore_patterns("__pycache__"))

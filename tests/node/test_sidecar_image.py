@@ -34,7 +34,7 @@ from moorage.openstack import uwsgi, workloads
 
 from .conftest import QUICK, Machine, api_server
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 
 FOLDER = Path(moorage.__file__).parent / "keystone" / "service"
 RECIPES = (

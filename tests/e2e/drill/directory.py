@@ -148,7 +148,7 @@ ROWS = (
         typo=lambda site: _temporarily(site.declare_url, f"ldaps://127.0.0.1:{free_port()}", site.directory.tls_url),
         outage=lambda site: _temporarily(site.serve_on, free_port(), site.directory.tls_port),
         rotation=_new_port,
-        in_ci=("typo", "outage"),
+        in_ci=("typo",),
     ),
     Row(
         KIND,

@@ -14,7 +14,7 @@ from tests.real.process import Command, poll, running
 
 from moorage.app.status import state_of
 
-pytestmark = [pytest.mark.conformance, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.conformance, pytest.mark.acceptance, pytest.mark.timeout(300)]
 WORKLOAD_CONTROLLERS = ",".join(
     f"{name}-controller"
     for name in ("job", "deployment", "replicaset", "statefulset", "resourcequota", "persistentvolume-binder")

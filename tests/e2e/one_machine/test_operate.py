@@ -25,7 +25,7 @@ from tests.real.process import poll
 
 from moorage.kube.resources import JOBS
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 
 
 def with_api(moorage_up, work):
@@ -112,7 +112,6 @@ def test_manage_purges_id_mappings_and_passes_on_a_failure(moorage_up):
     assert not [job for job in jobs if "-manage-" in job["metadata"]["name"]]
 
 
-@pytest.mark.acceptance
 def test_an_old_token_is_valid_after_a_restore_elsewhere_and_in_a_plain_copy(moorage_up, tmp_path):
     token = with_api(moorage_up, lambda api: api.project_admin_login()).token
     restored, copied = (Machine(tmp_path / name, moorage_up.directory) for name in ("restored", "copied"))

@@ -11,7 +11,7 @@ from tests.e2e.one_machine.machine import Machine
 from .deployment import RESYNC, connect, pocketid
 from .stages import full_lifecycle, namespace_deletion
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 @pytest.fixture

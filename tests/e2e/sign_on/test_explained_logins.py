@@ -16,8 +16,7 @@ from tests.real.chromium import chromium, profile
 from tests.real.providers.oidc_provider import OTHER_CLIENT, PUBLIC_CLIENT, SECRET, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
-acceptance = pytest.mark.acceptance
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 both = pytest.mark.parametrize("backend", [ACME, CORP])
 
 GROUP = "cloud"
@@ -116,9 +115,9 @@ def site(tmp_path_factory):
     [
         ({"groups": ["staff", GROUP]}, None),
         ({"groups": None}, "ClaimMissing"),
-        pytest.param({"groups": ["staff"]}, "NoGroup", marks=acceptance),
-        pytest.param({"groups": [GROUP], "named": False}, "ClaimMissing", marks=acceptance),
-        *(pytest.param({"groups": [name]}, None, marks=acceptance) for name in ODD_GROUPS),
+        ({"groups": ["staff"]}, "NoGroup"),
+        ({"groups": [GROUP], "named": False}, "ClaimMissing"),
+        *(({"groups": [name]}, None) for name in ODD_GROUPS),
     ],
 )
 def test_reason_matches_the_login(site, backend, person, reason):
@@ -153,7 +152,6 @@ def test_page_needs_a_login_and_ignores_headers(site, backend):
     assert page.headers["Cache-Control"] == "no-store"
 
 
-@acceptance
 def test_test_login_creates_no_user_and_follows_an_offboarding(site):
     login = site.add_person(ACME, [GROUP])
     site.explain(ACME, login)
@@ -171,7 +169,6 @@ def test_test_login_creates_no_user_and_follows_an_offboarding(site):
     assert site.judge(ACME, login) is None
 
 
-@acceptance
 def test_earlier_session_does_not_hide_a_demotion(site):
     login = site.add_person(ACME, [GROUP])
     browser = site.cloud.new_browser()
@@ -182,7 +179,6 @@ def test_earlier_session_does_not_hide_a_demotion(site):
     assert problems(site.explain(ACME, login, browser=browser)) == {"groups": "FormerGroup", "roles": "NoGroup"}
 
 
-@acceptance
 def test_inherited_role_counts(site):
     login = site.add_person(ACME, ["staff"])
     assert not site.has_access(ACME, login)
@@ -201,7 +197,6 @@ def project_with(role):
 USER = {"user": {"name": "{0}", "domain": {"name": ACME}}}
 
 
-@acceptance
 @pytest.mark.parametrize(
     ("local", "reason"),
     [
@@ -217,7 +212,6 @@ def test_keystones_own_mapping_is_explained(site, local, reason):
         assert site.judge(ACME, site.add_person(ACME, [GROUP])) == reason
 
 
-@acceptance
 def test_inherited_project_role_fails_schema_3(site):
     login = site.add_person(ACME, [GROUP])
     assert site.has_access(ACME, login)
@@ -234,8 +228,8 @@ def test_inherited_project_role_fails_schema_3(site):
     ("client", "options", "reason"),
     [
         (PUBLIC_CLIENT, "", None),
-        pytest.param(PUBLIC_CLIENT, f"--project-domain {ACME}", "ProjectNotFound", marks=acceptance),
-        pytest.param(OTHER_CLIENT, "", "TokenRefused", marks=acceptance),
+        (PUBLIC_CLIENT, f"--project-domain {ACME}", "ProjectNotFound"),
+        (OTHER_CLIENT, "", "TokenRefused"),
     ],
 )
 def test_command_line_login_is_explained(site, tmp_path, client, options, reason):
@@ -248,7 +242,6 @@ def test_command_line_login_is_explained(site, tmp_path, client, options, reason
     assert (result["reason"], result["userID"]) == (reason, None)
 
 
-@acceptance
 def test_claims_stay_text_in_a_browser_and_the_terminal(site):
     text = '<script>document.write(1)</script> "\\ \x1b[2J'
     login = site.add_person(ACME, [GROUP], name=text)

@@ -51,6 +51,7 @@ async def _ldap_lifecycle(env: KeystoneHarness) -> None:
     assert await _writes(env) == 0
 
 
+@pytest.mark.acceptance
 @pytest.mark.conformance
 @pytest.mark.case("P1")
 @pytest.mark.case("K22")
