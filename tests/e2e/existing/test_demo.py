@@ -14,7 +14,11 @@ DEMOS = Path(__file__).parents[3] / "demos"
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     ("demo", "release"),
-    [("adoption", ""), *(pytest.param("existing", release, marks=pytest.mark.acceptance) for release in ("30", "25"))],
+    [
+        ("existing", "30"),
+        pytest.param("existing", "25", marks=pytest.mark.acceptance),
+        pytest.param("adoption", "", marks=pytest.mark.acceptance),
+    ],
 )
 def test_demo_leaves_the_cloud_as_it_was(demo, release):
     variables = os.environ | {"KEEP": "", "KEYSTONE": release}
