@@ -1,10 +1,12 @@
 """The settings that follow a container's memory limit. tests/e2e/cinder/test_memory.py measures the defaults."""
 
 import pytest
+import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.keystone.folders import CASES, plain
 
+from moorage.app.lint import lint_files
 from moorage.cinder.service.backup_target import backup_target
 from moorage.cinder.service.combinations import find_warnings
 from moorage.cinder.types.service import KIND
@@ -59,6 +61,18 @@ def test_operations_follow_the_limit(name):
 
     assert defaults(service, backend).get(OPERATIONS) == operations
     assert warned_fields(service, backend) == ["spec.backup.deployment.resources.limits.memory"] * warns
+
+
+@pytest.mark.parametrize("is_inline", [True, False])
+def test_lint_warns_without_any_volume_backend(tmp_path, is_inline):
+    service = cinder("300Mi")
+    service["spec"]["backup"] = service["spec"]["backup"] | {"enabled": is_inline, "ceph": POOL}
+    manifests = tmp_path / "cinder.yaml"
+    manifests.write_text(yaml.safe_dump_all([service] if is_inline else [service, target()]))
+
+    paths = [finding.path for finding in lint_files([str(manifests)], ()).findings]
+
+    assert "spec.backup.deployment.resources.limits.memory" in paths
 
 
 @given(limit=st.integers(1024, 4096), file_mib=st.integers(1, 128), type_=st.sampled_from(["NFS", "RBD"]))

@@ -20,6 +20,7 @@ from moorage.runtime.manifests.offline import Finding, LintResult, kinds_in, lin
 from moorage.schema import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
+_CINDER_KINDS = frozenset({"Cinder", "CinderBackend", "CinderBackupBackend"})
 _REMOVED = "is only in the old manifests, so a sync that prunes would delete it"
 _PLAIN_METADATA = frozenset({"name", "namespace"})
 
@@ -224,7 +225,7 @@ def _combination_warnings(result: LintResult, given: Sequence[Manifest]) -> Iter
 def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
     """Import a system only if the input has one of its kinds."""
     kinds = {obj["kind"] for obj in result.admitted}
-    if "CinderBackend" in kinds:
+    if kinds & _CINDER_KINDS:
         from moorage.cinder.service import combinations
 
         yield from combinations.find_warnings(result.admitted)
@@ -250,7 +251,7 @@ def _unusable_secrets(result: LintResult) -> Iterator[tuple[str, Key, str]]:
 
         for key, why in keystone.find_secret_warnings(result.admitted, result.others):
             yield "KeystoneIdentityBackend", key, why
-    if kinds & {"Cinder", "CinderBackend", "CinderBackupBackend"}:
+    if kinds & _CINDER_KINDS:
         from moorage.cinder import secret_warnings as cinder
 
         yield from cinder.find_secret_warnings(result.admitted, result.others)

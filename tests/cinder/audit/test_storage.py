@@ -1,5 +1,6 @@
 """The findings and repairs that rest on the storage. tests/e2e/cinder/test_repairs.py runs the repairs."""
 
+import re
 import shlex
 from datetime import UTC, datetime
 
@@ -292,8 +293,8 @@ def test_removal_is_finished_only_for_a_deleted_volume(fake, cinder, records, su
     assert audit(cinder) == expected
 
 
-def backup(id, status="available", volume=FIRST, **facts):
-    facts |= {"name": "", "status": status, "volume": volume}
+def backup(id, status="available", volume=FIRST, day=1, **facts):
+    facts |= {"name": "", "status": status, "volume": volume, "created": f"2020-01-{day:02} 00:00 UTC"}
     return {"reference": {"source-name": f"backup/{id}"}, "cinder_id": id, "extra_info": facts}
 
 
@@ -347,3 +348,13 @@ def test_only_a_backup_with_data_is_advised(fake, cinder, status, images):
     [fix] = [item["fix"] for item in cinder("audit", "--compare-storage")["findings"] if FIRST in item["object"]]
 
     assert [item["cinder_id"] for item in fake.backups if item["cinder_id"] in fix] == ["id-whole"]
+
+
+def test_newest_backups_are_advised_first(fake, cinder):
+    arrange(fake, [record("error_restoring")], [image()])
+    days = {"id-a": 2, "id-b": 1, "id-c": 3, "id-d": 11}
+    add_backups(fake, *(backup(id, day=day, missing="") for id, day in days.items()))
+
+    [finding] = cinder("audit", "--compare-storage")["findings"]
+
+    assert re.findall(r"id-\w", finding["fix"]) == ["id-d", "id-c", "id-a"]

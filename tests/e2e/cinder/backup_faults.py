@@ -264,6 +264,15 @@ def unusable_parent_is_explained():
 
 
 @rule
+def lost_parent_is_explained():
+    volume = new_volume(b"data")
+    full = back_up(ceph(), volume)
+    with rbd.Image(BACKUPS, *images_of(volume)) as image:
+        image.remove_snap(next(iter(image.list_snaps()))["name"])
+    return "create a full backup" in back_up(ceph(), volume, parent_id=full.id).fail_reason
+
+
+@rule
 def damaged_chain_is_not_continued():
     volume = new_volume(b"data")
     full = back_up(nfs(), volume)

@@ -31,6 +31,7 @@ CONTROLS = {
         "deleted_incremental_backup_leaves_no_data",
         "simultaneous_backups_keep_their_own_data",
         "unusable_parent_is_explained",
+        "lost_parent_is_explained",
         "damaged_chain_is_not_continued",
         "administrator_cannot_delete_a_parent",
     ],

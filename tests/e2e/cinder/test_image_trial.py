@@ -100,7 +100,6 @@ def test_database_of_a_later_release_is_refused(objection, sql, cause):
     [
         ("backup/drivers/ceph.py", "_check_restore_vol_size", "whole-backups"),
         ("backup/drivers/ceph.py", "restore_length", "whole-backups"),
-        ("backup/manager.py", "with open", "whole-backups"),
         ("volume/drivers/rbd.py", "vol.resize", "never-shrink"),
         ("db/api.py", "def worker_update", "database-failover"),
         ("api/v3/services.py", "ServiceController", "service-switches"),
@@ -109,3 +108,13 @@ def test_database_of_a_later_release_is_refused(objection, sql, cause):
 def test_image_without_a_patchs_target_is_refused_until_that_is_turned_off(objection, module, name, patch):
     assert objection(CURRENT, renamed=(module, name)).startswith(f"patch {patch} ")
     assert objection(CURRENT, renamed=(module, name), option=f"[moorage]\ndisabled_patches = {patch}") is None
+
+
+def test_both_patches_need_a_restore_that_does_not_truncate(objection):
+    def without(patches):
+        option = f"[moorage]\ndisabled_patches = {patches}"
+        return objection(CURRENT, renamed=("backup/manager.py", "with open"), option=option)
+
+    assert without("checked-restores").startswith("patch whole-backups ")
+    assert without("whole-backups").startswith("patch checked-restores ")
+    assert without("whole-backups,checked-restores") is None

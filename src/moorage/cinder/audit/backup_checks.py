@@ -42,7 +42,8 @@ def backup_faults(target: Target) -> Iterator[Finding]:
         if backup.missing:
             advice = (
                 "Do not restore it. Check that the target is still the same pool or export. If it is, have the owner"
-                f" create a full backup of volume {backup.volume_id}, and then delete this one"
+                f" create a full backup of volume {backup.volume_id}, and then delete this one. Delete a chain of"
+                " incremental backups from its newest to its oldest"
             )
             message = f"it is {backup.status}, but {backup.missing}"
             yield findings.BACKUP_DATA_MISSING.found(backup.label, message, Repair(advice))
@@ -84,7 +85,8 @@ def _target(entries: list[JsonObject]) -> Target:
     for entry in entries:
         facts = entry["extra_info"]
         if id := entry["cinder_id"]:
-            backups.append(Backup(id, facts["name"], facts["status"], facts["volume"], facts.get("missing")))
+            backup = Backup(id, facts["name"], facts["status"], facts["volume"], facts["created"], facts.get("missing"))
+            backups.append(backup)
         else:
             unknown.append(facts["path"])
 

@@ -11,6 +11,8 @@ class Backup(NamedTuple):
     name: str
     status: str
     volume_id: str
+    created: str
+    """A UTC time, in a form that sorts as text."""
     missing: str | None
     """What the target lacks. Empty if it has all the data, and None if that was not checked."""
 

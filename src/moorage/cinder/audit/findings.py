@@ -41,7 +41,9 @@ VOLUME_MOVE_LEFTOVER = KINDS.broken(
     "volume-move-leftover", "A move has finished, but Cinder could not delete the temporary record of its source"
 )
 VOLUME_WITHOUT_BACKEND = KINDS.broken("volume-without-backend", "A volume looks usable, but no backend has it")
-VOLUME_STUCK = KINDS.broken("volume-stuck", "Another operation is that old")
+VOLUME_STUCK = KINDS.broken(
+    "volume-stuck", "Another kind of operation is older than `--stuck-after`, or than its service's process"
+)
 VOLUME_ERROR = KINDS.broken("volume-error", "A volume on a backend is in `error` or an `error_*` state")
 
 SERVICE_DISABLED = KINDS.verify("service-disabled", "A service is up and disabled")
@@ -53,7 +55,8 @@ VOLUME_MOVE_FAILED = KINDS.verify(
     "volume-move-failed", "A volume's last move failed. Cinder gives its owner no message for that"
 )
 VOLUME_RESERVED = KINDS.verify(
-    "volume-reserved", "A volume stays `reserved`, which is normal only for a shelved server"
+    "volume-reserved",
+    "A volume has been `reserved` for longer than `--stuck-after`, which is normal only for a shelved server",
 )
 IMAGE_OF_OTHER_BACKEND = KINDS.verify(
     "image-of-other-backend", "An image belongs to a volume that the database places elsewhere"

@@ -20,9 +20,11 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
+    from .backup_refusals import refuse, refuse_restore
     from .deletion_guards import can_open, finish_removal
     from .patching import Function, nonblocking
 else:
+    from backup_refusals import refuse, refuse_restore
     from deletion_guards import can_open, finish_removal
     from patching import Function, nonblocking
 
@@ -176,10 +178,14 @@ def start_from_parent(
 ) -> Any:
     """Ceph applies the volume's changes to the image as it is, which a deleted or interrupted backup has changed."""
     if backup.parent_id not in _backup_ids(driver, source_rbd_image):
-        raise import_module("cinder.exception").InvalidBackup(
-            reason=f"backup {backup.parent_id} cannot be continued, because it is of a snapshot or the volume has moved"
+        refuse(
+            f"backup {backup.parent_id} cannot be continued, because it is of a snapshot or the volume has moved"
             " since; create a full backup"
         )
+
+    with connected(driver, backup.container) as pool:
+        if not pool.has_snapshot_of(backup.parent, base_name):
+            refuse(f"the data of backup {backup.parent_id} is gone; create a full backup")
 
     parent_snapshot, is_new_image = prepare(driver, backup, base_name, length, source_rbd_image, volume_id)
 
@@ -213,9 +219,11 @@ def restore_from_own_pool(restore: Function, driver: Any, backup: Any, *args: An
     restore(driver, backup, *args, **kwargs)
 
 
-def restore_unless_missing(restore: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> None:
+def restore_unless_missing(
+    restore: Function, driver: Any, backup: Any, volume_id: str, *args: Any, **kwargs: Any
+) -> None:
     with connected(driver, backup.container) as pool:
         if missing := pool.missing_data(backup):
-            raise import_module("cinder.exception").InvalidBackup(reason=f"{missing}; restore another backup")
+            refuse_restore(missing, volume_id)
 
-    restore(driver, backup, *args, **kwargs)
+    restore(driver, backup, volume_id, *args, **kwargs)

@@ -9,18 +9,16 @@ from __future__ import annotations
 import contextlib
 from importlib import import_module
 from pathlib import PurePath
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
+    from .backup_refusals import refuse, refuse_restore
     from .patching import Function, nonblocking
 else:
+    from backup_refusals import refuse, refuse_restore
     from patching import Function, nonblocking
 
 DRIVER_MODULE = "cinder.backup.drivers.nfs"
-
-
-def refuse(reason: str) -> NoReturn:
-    raise import_module("cinder.exception").InvalidBackup(reason=reason)
 
 
 def _backups(**filters: str) -> list[Any]:
@@ -76,11 +74,13 @@ def back_up_on_whole_parent(back_up: Function, driver: Any, backup: Any, *args: 
     return back_up(driver, backup, *args, **kwargs)
 
 
-def restore_unless_missing(restore: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> None:
+def restore_unless_missing(
+    restore: Function, driver: Any, backup: Any, volume_id: str, *args: Any, **kwargs: Any
+) -> None:
     if missing := Export(driver).missing_data(backup):
-        refuse(f"{missing}; restore another backup")
+        refuse_restore(missing, volume_id)
 
-    restore(driver, backup, *args, **kwargs)
+    restore(driver, backup, volume_id, *args, **kwargs)
 
 
 def stay_in_export(choose_folder: Function, driver: Any, backup: Any, container: str | None) -> Any:

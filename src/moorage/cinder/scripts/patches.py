@@ -57,6 +57,9 @@ _SERVICE_API = "cinder.api.v3.services:ServiceController"
 
 _READS_CEPH_BACKUPS = uses(_RBD_CLIENT, f"{_CEPH_TARGET}.get_backup_snaps")
 _READS_NFS_BACKUPS = uses(f"{_NFS_TARGET}._read_metadata", f"{_NFS_TARGET}.get_container_entries")
+_OPENS_WITHOUT_TRUNCATING = add(
+    "cinder.backup.manager:open", size_guards.open_without_truncating, called_by=f"{_BACKUP_MANAGER}._run_restore"
+)
 
 
 class Patch(NamedTuple):
@@ -101,19 +104,15 @@ PATCHES = (
                 wrap(f"{_CEPH_TARGET}._transfer_data", size_guards.transfer_whole),
                 wrap(f"{_CEPH_TARGET}._check_restore_vol_size", size_guards.grow_to_record),
                 wrap(f"{_NFS_TARGET}._restore_v1", size_guards.restore_whole),
-                add(
-                    "cinder.backup.manager:open",
-                    size_guards.open_without_truncating,
-                    called_by=f"{_BACKUP_MANAGER}._run_restore",
-                ),
+                _OPENS_WITHOUT_TRUNCATING,
             ]
         },
         guards_data=True,
     ),
     Patch(
         "restore-zeros",
-        "A restore into a new volume corrupts it by skipping zeros, before Cinder 28.2 from Ceph and before 29 from NFS",
-        "Those releases write the zeros too, so the volume takes its full space",
+        "A restore into a new volume corrupts it by skipping zeros. Cinder 28.2 fixed that for Ceph, and 29 for NFS",
+        "Earlier releases write the zeros too, so the volume takes its full space",
         {"backup": [wrap(f"{_BACKUP_MANAGER}._run_restore", size_guards.restore_zeros_too)]},
         guards_data=True,
     ),
@@ -133,7 +132,7 @@ PATCHES = (
     ),
     Patch(
         "backup-chains",
-        "An incremental backup can keep data of a deleted or interrupted one on Ceph, and can lose its parent on NFS",
+        "On Ceph, an incremental backup can contain data of a deleted or failed backup. On NFS, it can lose its parent",
         "It starts from exactly its parent's data, or fails with the reason. On NFS, nobody can delete that parent",
         {
             "api": [wrap("cinder.backup.api:API.delete", nfs_backups.delete_unless_parent)],
@@ -167,6 +166,7 @@ PATCHES = (
             "backup": [
                 _READS_CEPH_BACKUPS,
                 _READS_NFS_BACKUPS,
+                _OPENS_WITHOUT_TRUNCATING,  # Cinder opens the volume before the check
                 wrap(f"{_CEPH_TARGET}.restore", ceph_backups.restore_unless_missing),
                 wrap(f"{_NFS_TARGET}.restore", nfs_backups.restore_unless_missing),
             ]

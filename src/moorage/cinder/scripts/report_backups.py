@@ -63,6 +63,7 @@ def _entries(
         if f"backup/{backup.id}" > after:
             facts = _check(target, backup) if is_ours(backup) else {"unchecked": "their target is of another type"}
             facts |= {"status": backup.status, "volume": backup.volume_id, "name": backup.display_name or ""}
+            facts["created"] = f"{backup.created_at:%Y-%m-%d %H:%M:%S} UTC"
             yield _entry(f"backup/{backup.id}", backup.id, facts)
 
     # A record is older than its data and outlasts it, so one of the two readings has it.

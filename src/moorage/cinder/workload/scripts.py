@@ -11,6 +11,7 @@ from moorage.render.bundle import Bundle
 
 FILTER_SCRIPT: Final = "install_filter.py"
 _SCRIPTS: Final = (
+    "backup_refusals.py",
     "broker_guards.py",
     "broker_probe.py",
     "ceph_backups.py",

@@ -12,6 +12,10 @@ def restore_advice(snapshot: Snapshot, volume: Volume) -> str:
     if target is None:
         return "Before any restore, check the backups with `moorage cinder audit --compare-storage`"
 
-    if ids := [backup.id for backup in target.backups if backup.volume_id == volume.id and backup.has_data]:
-        return f"To get its data back, restore one of these backups into a new volume: {join_limited(ids, 3)}"
-    return "No backup of this volume was found with its data. Restore no backup that this audit reports"
+    usable = [backup for backup in target.backups if backup.volume_id == volume.id and backup.has_data]
+    if not usable:
+        return "No backup of this volume was found with its data. Restore no backup that this audit reports"
+
+    usable.sort(key=lambda backup: backup.created, reverse=True)
+    newest = join_limited([f"{backup.id} ({backup.created})" for backup in usable], 3)
+    return f"To get its data back, restore one of these backups into a new volume: {newest}"

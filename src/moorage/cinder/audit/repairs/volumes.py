@@ -29,14 +29,16 @@ def repair_volume(snapshot: Snapshot, volume: Volume) -> Repair:
             return _delete_if_empty(snapshot, facts)
         case "error_restoring" | "restoring-backup":
             return Repair(
-                "The volume may be only partly restored, so do not reset it. Search the log of cinder-backup for its"
-                f" ID, and fix the cause of any failure. {restore_advice(snapshot, volume)}"
+                "Search the log of cinder-backup for the volume's ID. If the error there says that nothing was written,"
+                " the volume is unchanged, so set its state to available. Otherwise it may be only partly restored, so"
+                f" do not reset it, and fix the cause of the failure. {restore_advice(snapshot, volume)}"
             )
         case "reserved":
             return Repair(
                 "Nova's state is unknown. `openstack --os-volume-api-version 3.27 volume attachment list --all-projects"
                 f" --volume-id {volume.id}` names the server. Unless that is shelved, detach the volume in Nova. If"
-                " Nova does not know the attachment, delete it with `volume attachment delete`"
+                " Nova does not know the attachment, delete it with"
+                " `openstack --os-volume-api-version 3.27 volume attachment delete ID`"
             )
         case "attaching" | "detaching":
             return Repair(
