@@ -197,6 +197,9 @@ async def test_services_get_settings_that_fit_their_memory(harness):
     assert (await options(harness))["backup_max_operations"] == "3"
     assert "MemoryLimitTooLow" not in harness.reasons()
 
+    [container] = (await harness.get(DEPLOYMENT, "cinder-backup"))["spec"]["template"]["spec"]["containers"]
+    assert "MALLOC_MMAP_THRESHOLD_" in [variable["name"] for variable in container["env"]]
+
     small = {"deployment": {"resources": {"limits": {"memory": "300Mi"}}}}
     await harness.edit(CINDER, "cinder", backup=small, volume=small)
     await harness.drive()

@@ -112,7 +112,7 @@ def backup_deployment(
 
     container = pods.rpc_container(instance, baseline, settings, "cinder-backup", [f"{_CONFIG_DIR}/{CONFIG_FILE}"])
     container["command"][:1] = pods.script("run_backup.py")
-    container["env"].append(ceph.CONNECT_TIMEOUT)
+    container["env"] += [ceph.CONNECT_TIMEOUT, *memory.backup_env(target.all_options)]
     container |= service_probes(stale)
     container["readinessProbe"]["successThreshold"] = 4  # long enough for the second report to the scheduler
 

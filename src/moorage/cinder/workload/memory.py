@@ -58,6 +58,11 @@ def backup_defaults(cinder: Cinder, target_options: Mapping[str, str]) -> dict[s
     return {name: str(value) for name, value in defaults.items() if name not in declared}
 
 
+def backup_env(target_options: Mapping[str, str]) -> list[JsonObject]:
+    """Have glibc return large buffers at once. Otherwise each of Cinder's threads keeps those of its compression."""
+    return [{"name": "MALLOC_MMAP_THRESHOLD_", "value": str(MIB)}] if _is_nfs(target_options) else []
+
+
 def backup_warnings(cinder: Cinder, target_options: Mapping[str, str]) -> Iterator[str]:
     declared = _declared(cinder, target_options)
     budget = _backup_budget(cinder, declared)
