@@ -31,7 +31,11 @@ UV = ROOT / ".tools" / "bin" / "uv"
 PATH_IN_JAR = Path("org", "bytedeco", "cpython", "linux-x86_64")
 AREAS = ("core", "kube", "apiserver/test_store.py", "apiserver/test_watch.py", "cli/test_online.py", "cli/test_up.py")
 LINUX_CALLS = ("cli/test_detach.py", "node/test_linux_calls.py", "delegation/spiffe/test_tls.py")
-TLS = ("http/test_tls_policy.py", "keystone/backend/test_probe.py", "keystone/backend/test_probe_errors.py")
+TLS = (
+    "http/test_tls_policy.py",
+    "keystone/backend/clients/test_probe.py",
+    "keystone/backend/clients/test_probe_errors.py",
+)
 SELECTION = tuple(f"tests/{name}" for name in (*AREAS, *LINUX_CALLS, *TLS))
 MARKERS = "not conformance and not acceptance"
 CHECKOUT = "moorage-checkout.pth"

@@ -1,1 +1,0 @@
-"""Connect a backend to its ExternalKeystone."""

@@ -1,1 +1,0 @@
-"""Reconcile an OIDC or SAML backend, and check its mapping rules."""

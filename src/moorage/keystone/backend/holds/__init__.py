@@ -1,1 +1,0 @@
-"""Holds that follow from the spec alone."""

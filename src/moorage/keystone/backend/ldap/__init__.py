@@ -1,1 +1,0 @@
-"""Check, render and probe LDAP settings."""

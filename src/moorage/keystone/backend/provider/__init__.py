@@ -1,1 +1,0 @@
-"""Read an identity provider's metadata and CAs, as declared and as served."""

@@ -1,0 +1,218 @@
+"""Read the state that all backends have: their Keystone, their files and their domain."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+from functools import partial
+from typing import NamedTuple
+
+from moorage.core import conditions
+from moorage.core.edits import HeldChange
+from moorage.core.health import health_of
+from moorage.core.meta import JsonObject, Key, is_terminating, status_of, text_at
+from moorage.core.secret import SecretText
+from moorage.keystone.addresses import internal_endpoint
+from moorage.keystone.backend.clients.caches import tokens_of
+from moorage.keystone.backend.clients.keystone.admin_login import password_of, shared_login
+from moorage.keystone.backend.reconcile import metrics
+from moorage.keystone.backend.reconcile.adoption.succession import with_claimed_domain
+from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, State, own_ids
+from moorage.keystone.backend.render import VARIANTS, project
+from moorage.keystone.backend.rollout.delivery import Delivery
+from moorage.keystone.backend.rollout.observe_files import data_of, external_keystone, mount_of
+from moorage.keystone.backend.rollout.observe_pods import old_pods_remain
+from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, keystone_key, keystone_type
+from moorage.keystone.backend.settings.render_inputs import Data, RenderInputs
+from moorage.keystone.types.backend import DOMAIN_READY, READY, KeystoneIdentityBackend
+from moorage.keystone.types.external import ExternalKeystone
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.keystone.types.service import AdminLogin
+from moorage.kube.resources import SECRETS
+from moorage.openstack.identity.client import Identity, IdentityError, Login
+from moorage.runtime.context import ReconcileContext
+
+from . import observe_external as external
+from .observe_conflicts import conflicts_of, successors_of
+
+
+class Subject(NamedTuple):
+    """A stored backend. `served` has the previous settings if the spec alone shows that its edit is `held`."""
+
+    obj: JsonObject
+    declared: KeystoneIdentityBackend
+    served: KeystoneIdentityBackend
+    held: HeldChange | None
+
+
+def read_state(ctx: ReconcileContext, source: type[State], subject: Subject, inputs: RenderInputs) -> State:
+    """This reads only the cache."""
+    obj, declared, backend, held = subject
+    cloud = external_keystone(ctx, backend)
+    keystone = _keystone(ctx, backend)
+    desired = project(backend, inputs)
+    mount = mount_of(ctx, backend, desired)
+    is_missing = keystone is None and cloud is None
+
+    state = source(
+        declared,
+        backend,
+        keystone,
+        desired,
+        mount,
+        _delivery(backend, cloud),
+        held=held,
+        keystone_health=health_of(ctx.cache.get(keystone_type(obj), keystone_key(obj)) or {}),
+        other_kind_exists=is_missing and bool(ctx.cache.get(EXTERNAL_KEYSTONES, keystone_key(obj))),
+        conflicting=conflicts_of(ctx, backend, obj, mount),
+        successors=successors_of(ctx, obj),
+        deletion_age=_deletion_age(backend, ctx.now()),
+    )
+    return external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state)
+
+
+def _delivery(backend: KeystoneIdentityBackend, cloud: ExternalKeystone | None) -> Delivery:
+    if not backend.spec.keystone_ref.is_external:
+        return Delivery.MOUNTED
+
+    is_stored = backend.spec.type == "LDAP" and cloud is not None and cloud.spec.domain_config == "API"
+    return Delivery.STORED if is_stored else Delivery.PUBLISHED
+
+
+async def with_draining(ctx: ReconcileContext, state: State) -> State:
+    mount = state.mount
+    if mount.current and mount.rolled_out and await old_pods_remain(ctx, state.served):
+        return replace(state, mount=replace(mount, draining=True))
+    return state
+
+
+def _deletion_age(backend: KeystoneIdentityBackend, now: datetime) -> float:
+    requested_at = backend.metadata.deletion_timestamp
+    return (now - datetime.fromisoformat(requested_at)).total_seconds() if requested_at else 0.0
+
+
+def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> KeystoneFacts | None:
+    name = backend.spec.keystone_ref.name
+    obj = ctx.cache.get(KEYSTONE.resource, Key(backend.metadata.namespace, name))
+    if obj is None or backend.spec.keystone_ref.is_external:
+        return None
+    bootstrap = obj["spec"]["bootstrap"]
+    stored = conditions.from_wire(status_of(obj).get("conditions"))
+    usable, why = usability(obj)
+    ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
+    admin_login = status_of(obj).get("adminLogin")
+    return KeystoneFacts(
+        name=name,
+        terminating=is_terminating(obj),
+        api_ready=usable,
+        api_message=why,
+        admin_user=bootstrap.get("adminUser", "admin"),
+        admin_secret=bootstrap["adminPasswordSecretRef"]["name"],
+        sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
+        not_ready_message=ready.message if ready and not ready.is_true else "",
+        bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
+        skip_message=_skip_message(obj, backend),
+        image_tag=text_at(obj, "spec", "image", "tag"),
+        admin_login=AdminLogin.model_validate(admin_login) if admin_login else None,
+    )
+
+
+def _skip_message(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str:
+    ours = backend.metadata.name, backend.metadata.generation
+    skipped = status_of(keystone).get("skippedBackends") or ()
+    return next((item["message"] for item in skipped if (item["name"], item["observedGeneration"]) == ours), "")
+
+
+def usability(keystone: JsonObject) -> tuple[bool, str]:
+    """Check that the API is up and bootstrapped. Every login fails until the bootstrap Job completes."""
+    stored = conditions.from_wire(status_of(keystone).get("conditions"))
+    api, bootstrap, ready = (conditions.find(stored, name) for name in ("KeystoneAPIReady", "BootstrapReady", READY))
+
+    if api is None or not api.is_true:
+        # A reconcile that stops at an earlier step leaves the API's condition as it was, so Ready has the newer cause.
+        cause = ready if ready and not ready.is_true else api
+        return False, cause.message if cause else ""
+    if bootstrap is not None and not bootstrap.is_true:
+        return False, f"its administrator is not set up yet: {bootstrap.message}"
+    return True, ""
+
+
+def _with_identity(ctx: ReconcileContext, state: State) -> State:
+    """Add the Identity client, or the reason why the admin password is unavailable."""
+    keystone = state.keystone
+    if keystone is None:
+        return state
+    namespace = state.served.metadata.namespace
+    password, fault = _password(data_of(ctx, namespace, keystone.admin_secret), keystone.admin_secret)
+    if fault:
+        return replace(state, admin_fault=fault)
+
+    tokens = tokens_of(ctx)
+    url = internal_endpoint(keystone.name, namespace)
+    login = Login(url, keystone.admin_user, SecretText(password), keystone.bootstrapped_at)
+
+    if record := keystone.admin_login:
+        # A new password would count as a failure until bootstrap has set it.
+        secret = ctx.cache.get(SECRETS, Key(namespace, f"{keystone.name}-bootstrap"))
+        if secret is None or secret["metadata"]["resourceVersion"] != record.secret_version:
+            why = keystone.api_message or "bootstrap has not set the administrator's new password yet"
+            return replace(state, keystone=replace(keystone, api_ready=False, api_message=why))
+        login = shared_login(tokens, replace(login, password=password_of(secret)), record)
+
+    counted = partial(metrics.called, state.served.key)
+    return replace(state, identity=Identity(ctx.workloads, login, tokens, counted))
+
+
+def _password(data: Data | None, name: str) -> tuple[str, str]:
+    """Return the password and an error message, one of which is empty."""
+    if data is None:
+        return "", f"admin Secret {name} does not exist"
+    try:
+        password = data.get("password", b"").decode().rstrip("\r\n")
+    except UnicodeDecodeError:
+        return "", f"key password of admin Secret {name} is not UTF-8 text"
+    return password, "" if password else f"key password of admin Secret {name} is missing or empty"
+
+
+def with_fix(state: BackendState, error: IdentityError) -> str:
+    if error.status != 401 or state.is_external:
+        return str(error)
+    return f"{error}; put the administrator's current password in the Keystone's spec.bootstrap.adminPasswordSecretRef"
+
+
+def can_query(state: BackendState) -> bool:
+    keystone = state.keystone
+    is_usable = keystone is not None and keystone.api_ready and not keystone.terminating
+    return is_usable and state.served.spec.type in VARIANTS
+
+
+def is_new_domain(state: BackendState) -> bool:
+    """Whether a deployed Keystone is yet to get the domain, as far as the status shows."""
+    return not (state.is_external or state.adopts or state.terminating or state.stored(DOMAIN_READY))
+
+
+async def find_domain(state: BackendState, identity: Identity, *, follows_rename: bool) -> Lookup:
+    """Look up the domain by the IDs that prove ownership, and by name only if necessary."""
+    if state.adopts:
+        recorded = state.served.status.domain_id
+        found = await identity.domain(recorded) if recorded and follows_rename else None
+        return Lookup(None, found or await identity.domain_named(state.domain_name))
+
+    lookup = await _managed_domains(state, identity)
+    if not state.is_external:
+        return with_claimed_domain(state, lookup)
+    if lookup.own is not None:
+        return lookup
+
+    named = await identity.domain_named(state.domain_name) if state.terminating else lookup.named
+    claimed = with_claimed_domain(state, Lookup(None, named))
+    return claimed if claimed.own else lookup
+
+
+async def _managed_domains(state: BackendState, identity: Identity) -> Lookup:
+    own = None
+    for id in own_ids(state.served):
+        own = own or await identity.domain(id)
+    if state.terminating or (own is not None and own.name == state.domain_name):
+        return Lookup(own, own)
+    return Lookup(own, await identity.domain_named(state.domain_name))

@@ -1,0 +1,1 @@
+"""Tests of validating, rendering and comparing a backend's settings."""

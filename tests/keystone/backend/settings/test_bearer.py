@@ -1,0 +1,93 @@
+"""Admission, holds and predictions of bearer tokens and session lengths."""
+
+from datetime import UTC, datetime
+
+import pytest
+from tests.keystone.external.federated import attached, oidc, saml
+
+from moorage.keystone.backend.admission import ADMISSION, default
+from moorage.keystone.backend.render import project
+from moorage.keystone.backend.rollout.removals import with_shorter_sessions, without_removed_clients
+from moorage.keystone.backend.settings.mappings.simulation import try_backend
+from moorage.keystone.types.backend import KIND
+from moorage.schema.review import Review
+
+ON = {"enabled": True}
+FIELDS = ("oauth2Introspection", "oauth2JWT")
+PLAIN = dict.fromkeys(("authorizationEndpoint", "tokenEndpoint", "jwksURI"), "http://idp.example.org/x")
+
+
+def admit(manifest, *siblings):
+    return ADMISSION.validate(Review("CREATE", default(manifest), None, siblings, datetime.now(UTC), None))
+
+
+@pytest.mark.parametrize(
+    ("settings", "path"),
+    [
+        (dict.fromkeys(FIELDS, ON), "oauth2JWT.enabled"),
+        ({"oauth2JWT": ON, "endpoints": PLAIN}, "endpoints.jwksURI"),
+        ({"oauth2JWT": ON | {"audiences": ["a\nb"]}}, "oauth2JWT.audiences[0]"),
+        ({"oauth2Introspection": ON | {"clientIDs": ["%{HTTP_HOST}"]}}, "oauth2Introspection.clientIDs[0]"),
+    ],
+)
+def test_unusable_settings_are_refused(settings, path):
+    assert [error.path for error in admit(oidc(**settings)).errors] == [f"spec.oidc.{path}"]
+
+
+def test_discovered_keys_without_https_are_not_served():
+    item = attached(oidc(oauth2JWT=ON))
+
+    assert "jwks_uri is not https" in project(item.backend, item.inputs).message
+
+
+@pytest.mark.parametrize("mine", FIELDS)
+@pytest.mark.parametrize("theirs", FIELDS)
+def test_only_one_backend_accepts_bearer_tokens(mine, theirs):
+    sibling = oidc("beta", issuer="https://beta.example.org", **{theirs: ON})
+
+    assert [error.path for error in admit(oidc(**{mine: ON}), sibling).errors] == [f"spec.oidc.{mine}.enabled"]
+
+
+@pytest.mark.parametrize(
+    ("claim", "warns"), [("OIDC-sub", True), ("OIDC-oid", True), ("OIDC-groups", False), ("OIDC-nonce", False)]
+)
+def test_rule_that_matches_without_the_groups_gets_a_warning(claim, warns):
+    manifest = oidc(claim=claim, oauth2Introspection=ON)
+    manifest["spec"]["mappings"].append({"remote": [{"type": "OIDC-groups"}], "local": [{"groupIds": "{0}"}]})
+
+    assert any("rename or demote" in warning for warning in admit(manifest).warnings) is warns
+
+
+@pytest.mark.parametrize(
+    ("claims", "accepted"),
+    [
+        ({"client_id": "cli"}, True),
+        ({"client_id": "keystone", "aud": []}, True),
+        ({"client_id": "other"}, False),
+        ({"client_id": "cli", "aud": "other"}, False),
+    ],
+)
+def test_mapping_test_checks_the_client(claims, accepted):
+    spec = KIND.parse(oidc(claim="OIDC-sub", oauth2Introspection=ON | {"clientIDs": ["cli"]})).spec
+
+    assert (try_backend(spec, {"sub": "1"} | claims).mapped.failure is None) is accepted
+
+
+@pytest.mark.parametrize("before", FIELDS)
+@pytest.mark.parametrize("after", FIELDS)
+def test_hold_applies_only_the_removal_of_clients(before, after):
+    accepted = KIND.parse(oidc(**{before: ON | {"clientIDs": ["old", "kept"]}}))
+    declared = KIND.parse(oidc(**{after: ON | {"clientIDs": ["kept", "new"]}}))
+
+    served = without_removed_clients(accepted, declared).spec.oidc
+
+    assert (served.bearer_field, served.client_ids) == (before, ("keystone", "kept"))
+    assert not without_removed_clients(accepted, KIND.parse(oidc())).spec.oidc.accepts_bearer_tokens
+
+
+@pytest.mark.parametrize("manifest", [oidc, saml])
+@pytest.mark.parametrize(("before", "after"), [(None, 60), (60, None), (60, 90)])
+def test_hold_serves_the_shorter_session(manifest, before, after):
+    accepted, declared, expected = (KIND.parse(manifest(sessionSeconds=value)) for value in (before, after, 60))
+
+    assert with_shorter_sessions(accepted, declared).spec == expected.spec
