@@ -1,0 +1,129 @@
+"""Work out whether an LDAP backend's declared settings are new to Keystone, and what they replace."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from moorage.core.digest import content_hash, json_digest
+from moorage.core.edits import is_forced
+from moorage.core.meta import Key
+from moorage.keystone.backend.clients.ldap.result import ProbeResult
+from moorage.keystone.backend.clients.ldap.target import Target, target_of
+from moorage.keystone.backend.render import Projection, project, secret_names
+from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key, credentials
+from moorage.keystone.backend.settings.render_inputs import STAND_IN, Data, Fault, RenderInputs
+from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.kube.resources import SECRETS
+from moorage.runtime.context import ReconcileContext
+
+from . import ldap_trial as trials
+from .ldap_files import MountedConfig, mounted_config
+from .ldap_trial import DirectoryTrial
+from .observe_files import data_of, domains_secret
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A backend's declared settings.
+
+    Args:
+        revision: identifies the spec and its Secrets by their versions, never by their content.
+        replaces: the mounted configuration, if it differs and the rollout is not forced.
+        is_first: its file is not mounted or published yet, and the rollout is not forced.
+        settings: identifies only the LDAP settings and their Secrets, if they replace others.
+        trial: their test in a Job, if they replace those of a deployed Keystone.
+    """
+
+    backend: KeystoneIdentityBackend
+    target: Target
+    revision: str
+    replaces: MountedConfig | None
+    is_first: bool = False
+    settings: str = ""
+    trial: DirectoryTrial | None = None
+
+    @property
+    def is_change(self) -> bool:
+        """Whether Keystone gets a file that it does not have yet, unless that is held."""
+        return self.replaces is not None or self.is_first
+
+
+def candidate_of(
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs, desired: Projection | None = None
+) -> Candidate | ProbeResult | None:
+    """Return the settings to probe, the reason they cannot be probed, or None if the backend needs no probe.
+
+    Do not await between reading `inputs` and this call: the revision must describe the same Secrets. Pass `desired` if
+    the backend was already projected from `inputs`.
+    """
+    ldap = backend.spec.ldap
+    if ldap is None or backend.metadata.deletion_timestamp:
+        return None
+    bind = credentials(ldap, inputs)
+    if isinstance(bind, Fault):
+        return ProbeResult("Unknown", "ProbeNotPossible", bind.message)
+    if bind.password == STAND_IN:
+        return ProbeResult("Unknown", "ProbeNotPossible", "the directory is not checked without the bind Secret")
+    ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
+    target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
+    annotations = backend.metadata.annotations or {}
+    revision = revision_of(ctx, backend)
+    forced = is_forced(annotations, revision, accepts_true=True)
+    if forced or (inputs.external is not None and inputs.external.domain_config == "API"):
+        return Candidate(backend, target, revision, None)
+
+    mounted = _mounted_files(ctx, backend)
+    replaces = _replaced_config(backend, inputs, desired, mounted)
+    if replaces is None:
+        return Candidate(backend, target, revision, None, is_first=not mounted)
+
+    settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
+    candidate = Candidate(backend, target, revision, replaces, settings=settings)
+    return replace(candidate, trial=_trial_of(candidate, replaces, desired or project(backend, inputs)))
+
+
+def _trial_of(candidate: Candidate, mounted: MountedConfig, desired: Projection) -> DirectoryTrial | None:
+    """A renewal of the domain changes only a comment, which `mounted` already has."""
+    backend = candidate.backend
+    if backend.spec.keystone_ref.is_external or isinstance(desired, Fault) or desired.stands_in(mounted.files):
+        return None
+
+    new = trials.script_files(backend, desired.files, candidate.target)
+    served = trials.script_files(backend, mounted.files, mounted_target(candidate, mounted))
+    return DirectoryTrial(backend, candidate.target, {"new": new, "served": served})
+
+
+def mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:
+    """An ExternalKeystone's files have no CA bundle, so the declared one takes its place."""
+    declared = candidate.target
+    ca = declared.ca if candidate.backend.spec.keystone_ref.is_external else mounted.ca
+    target = target_of(mounted.ldap, mounted.extra, mounted.credentials, ca)
+    return replace(target, ca_secret=declared.ca_secret)
+
+
+def revision_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
+    """Identify the spec and its Secrets by their versions."""
+    meta = backend.metadata
+    versions = _secret_versions(ctx, backend)
+    return f"{meta.generation}-{content_hash({'versions': ' '.join([meta.uid, *versions]).encode()})[:8]}"
+
+
+def _secret_versions(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> list[str]:
+    secrets = [ctx.cache.get(SECRETS, Key(backend.metadata.namespace, name)) for name in secret_names(backend)]
+    return [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
+
+
+def _mounted_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Data | None:
+    domain = backend.spec.domain.name
+    return data_of(ctx, backend.metadata.namespace, domains_secret(ctx, backend), (conf_key(domain), ca_key(domain)))
+
+
+def _replaced_config(
+    backend: KeystoneIdentityBackend, inputs: RenderInputs, desired: Projection | None, mounted: Data | None
+) -> MountedConfig | None:
+    if not mounted:
+        return None
+    desired = desired or project(backend, inputs)
+    if isinstance(desired, Fault) or desired.stands_in(mounted):
+        return None
+    return mounted_config(backend.spec.domain.name, mounted, desired.files)

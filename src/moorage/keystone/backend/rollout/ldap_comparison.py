@@ -1,0 +1,130 @@
+"""Turn the tests of an LDAP edit into the inputs of `core.gate`. The probe goes first, and a Job may overrule it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from moorage.core.health import Result
+from moorage.keystone.backend.clients.ldap.probe import PENDING
+from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
+from moorage.keystone.backend.clients.ldap.target import Target, adds_any
+from moorage.openstack.trial.results import Outcome
+
+from .ldap_trial import TrialReport
+
+
+class Probed(NamedTuple):
+    """The latest probe of the declared settings, and the directory's last rejection, which outlasts an outage."""
+
+    latest: ProbeResult
+    rejection: ProbeResult | None
+
+
+class Comparison(NamedTuple):
+    """The gate's inputs, and the fault of the declared settings."""
+
+    served: Result
+    declared: Result
+    cause: ProbeResult | None = None
+    is_rotation: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class LdapEdit:
+    """The served settings of a directory, and the declared ones that are to replace them."""
+
+    served: Target
+    declared: Target
+    served_url: str
+    is_external: bool
+
+    def by_probes(self, declared: Probed, served: ProbeResult | None) -> Comparison:
+        """`served` is None if the operator must not probe that address."""
+        cause = self._cause(declared)
+        are_both_refused = cause.bind_refused and served is not None and served.bind_refused
+        is_rotation = self._has_new_login and are_both_refused
+        return Comparison(self._served_result(served, cause), self.declared_result(declared), cause, is_rotation)
+
+    def needs_job(self, declared: Probed) -> bool:
+        """A Job would repeat a refused bind, and would never get to a silent standby."""
+        return not self._cause(declared).bind_refused and not self._adds_silent_server(declared.latest)
+
+    def by_job(self, report: TrialReport | None, by_probes: Comparison) -> Comparison:
+        """Keystone's driver outranks the operator's probe, whose messages are more precise where both find a fault."""
+        if report is None:
+            cause = None if by_probes.declared is Result.PASSED else by_probes.cause
+            return Comparison(Result.PENDING, Result.PENDING, cause)
+
+        fault = by_probes.cause if by_probes.declared is Result.FAILED else None
+        if report.passed:
+            if by_probes.declared is Result.PENDING or (fault and _is_unseen_by_job(fault)):
+                return by_probes
+            return Comparison(Result.PASSED, Result.PASSED)
+
+        is_explained = fault is not None and (fault.impact or report.declared is Outcome.UNREACHABLE)
+        cause = fault if fault and is_explained else report.cause
+        if report.served in (Outcome.PASSED, Outcome.INCOMPLETE):
+            return Comparison(Result.PASSED, Result.FAILED, cause)
+        if cause.impact:
+            return by_probes  # only the probe can tell which settings are more broken
+
+        are_both_refused = report.declared is report.served is Outcome.CREDENTIAL_REFUSED
+        return Comparison(Result.FAILED, Result.FAILED, cause, self._has_new_login and are_both_refused)
+
+    def declared_result(self, declared: Probed) -> Result:
+        """A fault counts only if the edit can have caused it, so that it delays no other edit."""
+        latest, rejection = declared
+        if self._adds_silent_server(latest):
+            return Result.FAILED
+
+        if rejection is not None:
+            adds_empty_tree = self.served.groups is None and _only_lacks_members(rejection)
+            return Result.PASSED if adds_empty_tree or self.served == self.declared else Result.FAILED
+
+        if latest.responds:
+            return Result.PASSED
+        if latest == PENDING:
+            return Result.PENDING
+
+        is_outage = latest.is_not_connected and _connection_of(self.served) == _connection_of(self.declared)
+        return Result.FAILED if latest.is_inconclusive and not is_outage else Result.UNTESTABLE
+
+    def _served_result(self, served: ProbeResult | None, cause: ProbeResult) -> Result:
+        """The served settings fail only if they are at least as broken as the declared ones, whose fault is `cause`."""
+        if self._adds_silent_server(cause):
+            return Result.PASSED  # a silent server would also block the logins of other domains
+        if served == PENDING:
+            return Result.PENDING
+        if not cause.impact:
+            return Result.PASSED if served is not None and served.responds else Result.UNREACHABLE
+
+        # The operator cannot see which CAs the hosts of an ExternalKeystone trust.
+        if served is None or (served.reason == "TLSFailed" and self.is_external):
+            return Result.UNTESTABLE
+        return Result.PASSED if served.impact < cause.impact else Result.FAILED
+
+    def _cause(self, declared: Probed) -> ProbeResult:
+        if self._adds_silent_server(declared.latest):
+            return declared.latest
+        return declared.rejection or declared.latest
+
+    def _adds_silent_server(self, probed: ProbeResult) -> bool:
+        return adds_any(probed.silent, self.served_url)
+
+    @property
+    def _has_new_login(self) -> bool:
+        return (self.served.user, self.served.password) != (self.declared.user, self.declared.password)
+
+
+def _is_unseen_by_job(fault: ProbeResult) -> bool:
+    """The Job sees neither undeclared groups, nor that the enabled users are the wrong ones."""
+    return fault.impact is Impact.NO_GROUPS and fault.reason != "ReferralsFollowed"
+
+
+def _only_lacks_members(rejection: ProbeResult) -> bool:
+    return rejection.impact is Impact.NO_GROUPS and rejection.responds and not rejection.may_fail_logins
+
+
+def _connection_of(target: Target) -> tuple[object, ...]:
+    return target.urls, target.start_tls, target.verify, target.ca
