@@ -62,6 +62,9 @@ def second_hop_warnings(services: Collection[str], catalog: Collection[str]) -> 
 
 async def check_restore(ctx: Context, grant: Grant) -> None:
     """An older release restores a limited grant without seeing it, and so without replaying its revocation."""
+    if not grant.services:
+        return
+
     restore, full_restore = await ctx.store.get(RESTORED_AT_KEY, LIMITED_GRANTS_RESTORED_AT_KEY)
     if restore is None or grant.created_at.timestamp() > int(restore.value):
         return

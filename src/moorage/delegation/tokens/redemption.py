@@ -62,8 +62,8 @@ async def authorize_grant(
     access = await granted_access(ctx, grant, ceiling)
     if isinstance(access, rules.Refusal):
         raise access.error()
-    if grant.services:
-        await check_restore(ctx, grant)
+    await check_restore(ctx, grant)
+
     return Authorization(
         access=replace(access, roles=narrow_roles(access.roles, request.scope, request.role_ids)),
         actor=actor,

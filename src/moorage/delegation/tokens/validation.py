@@ -11,6 +11,7 @@ from moorage.delegation.config import MAX_TOKEN_LIFETIME
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, forbidden
 from moorage.delegation.grants.lifecycle import granted_access
+from moorage.delegation.grants.limits import check_restore
 from moorage.delegation.grants.rules import Refusal
 from moorage.delegation.identity.caller import AuthType, Caller, caller_from_keystone
 from moorage.delegation.identity.models import Access
@@ -86,6 +87,8 @@ async def _grant_access(ctx: Context, claims: Claims, grant_id: str) -> Access:
     access = await granted_access(ctx, grant, ceiling=())
     if isinstance(access, Refusal):
         raise InvalidToken(f"the grant is disabled ({access.cause})")
+
+    await check_restore(ctx, grant)
     return access
 
 
