@@ -93,6 +93,8 @@ class ReplicatedBackend(PyMemcacheBackend):
         def store(connection: Any) -> None:
             try:
                 connection.set(key, value, **self.set_arguments)
+            except MemcacheUnexpectedCloseError:  # a kind of MemcacheServerError, after which `_call` reconnects
+                raise
             except MemcacheServerError:  # such as a value that is too large
                 connection.delete(key)
 

@@ -1,0 +1,187 @@
+"""A cache server that missed a write is never believed. tests/e2e/one_machine/test_lost_cache.py uses real servers."""
+
+import random
+from types import SimpleNamespace
+
+import pytest
+from dogpile.cache.api import NO_VALUE, CachedValue
+from dogpile.cache.backends.memcached import PyMemcacheBackend
+from pymemcache.exceptions import MemcacheServerError, MemcacheUnexpectedCloseError
+
+from moorage.openstack.scripts import replicated_cache
+from moorage.openstack.scripts.replicated_cache import RETRY_AFTER, ReplicatedBackend, ServerLost, servers_of
+
+KEY = "token"
+
+
+class Server:
+    """Stands in for the connection to one server. `errors` are raised by its next calls."""
+
+    def __init__(self):
+        self.entries = {}
+        self.errors = []
+        self.is_down = False
+        self.calls = 0
+
+    def _receive(self):
+        self.calls += 1
+        if self.is_down:
+            raise TimeoutError
+        if self.errors:
+            raise self.errors.pop(0)
+
+    def get(self, key):
+        self._receive()
+        return self.entries.get(key)
+
+    def set(self, key, value, **options):
+        self._receive()
+        self.entries[key] = value
+
+    def delete(self, key):
+        self._receive()
+        self.entries.pop(key, None)
+
+
+@pytest.fixture(autouse=True)
+def clock(monkeypatch):
+    clock = SimpleNamespace(now=0.0)
+    monkeypatch.setattr(replicated_cache, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    monkeypatch.setattr(replicated_cache, "_failed_at", {})
+    servers_of.cache_clear()
+    return clock
+
+
+def urls(count):
+    return [f"127.0.0.1:{port}" for port in range(1, count + 1)]
+
+
+def cache_on(count):
+    """Return a backend, and the servers of KEY in the order in which it reads them."""
+    cache = ReplicatedBackend({"url": urls(count)})
+    clients = cache.client.clients
+    clients.update({name: Server() for name in clients})
+    return cache, [clients[name] for name in servers_of(KEY, tuple(clients))]
+
+
+def version(number):
+    return CachedValue(f"value {number}", {"ct": number})
+
+
+@pytest.mark.parametrize("count", [1, 2, 3, 5])
+def test_read_never_returns_an_entry_that_was_replaced_or_deleted(count, clock):
+    cache, servers = cache_on(count)
+    chance = random.Random(count)
+    allowed = [NO_VALUE]
+
+    for step in range(300):
+        clock.now += chance.choice([0, 0, RETRY_AFTER])
+        for server in servers:
+            server.is_down = chance.random() < 0.3
+
+        value = chance.choice([version(step), NO_VALUE])
+        try:
+            if chance.random() < 0.5:
+                cache.delete(KEY) if value is NO_VALUE else cache.set(KEY, value)
+                allowed = [NO_VALUE, value]
+        except ServerLost:
+            allowed.append(value)  # the request fails, so Keystone has promised nothing
+
+        assert cache.get(KEY) in allowed
+
+
+@pytest.mark.parametrize(("count", "tolerated"), [(1, 0), (2, 1), (3, 1), (5, 1)])
+def test_write_fails_once_the_servers_that_miss_it_could_serve_a_read(count, tolerated):
+    cache, servers = cache_on(count)
+    for server in servers[:tolerated]:
+        server.is_down = True
+    cache.delete(KEY)
+
+    servers[tolerated].is_down = True
+    with pytest.raises(ServerLost):
+        cache.delete(KEY)
+
+
+@pytest.mark.parametrize("lost", range(3))
+def test_cache_works_without_one_of_three_servers(lost, clock):
+    cache, servers = cache_on(3)
+    cache.set(KEY, version(1))
+
+    servers[lost].is_down = True
+    assert cache.get(KEY) == version(1)
+
+    cache.set(KEY, version(2))
+    assert cache.get(KEY) == version(2)
+    assert [server.entries[KEY] for server in servers].count(version(2)) == 2
+
+
+def test_failed_server_is_avoided_for_a_while(clock):
+    cache, (first, _, _) = cache_on(3)
+    first.errors = [TimeoutError()]
+    cache.set(KEY, version(1))
+
+    clock.now += RETRY_AFTER - 1
+    cache.set(KEY, version(2))
+    assert (cache.get(KEY), first.calls) == (version(2), 1)
+
+    clock.now += 1
+    cache.set(KEY, version(3))
+    assert first.entries == {KEY: version(3)}
+
+
+def test_avoided_server_is_tried_when_a_write_needs_it():
+    cache, (first, second, _) = cache_on(3)
+    first.errors = [TimeoutError()]
+    cache.set(KEY, version(1))
+
+    second.is_down = True
+    cache.set(KEY, version(2))
+
+    assert cache.get(KEY) == version(2)
+
+
+@pytest.mark.parametrize("error", [ConnectionResetError(), MemcacheUnexpectedCloseError()])
+def test_restarted_server_is_reconnected(error):
+    cache, (server,) = cache_on(1)
+    server.errors = [error]
+
+    cache.set(KEY, version(1))
+
+    assert cache.get(KEY) == version(1)
+
+
+def test_value_that_a_server_refuses_removes_its_predecessor():
+    cache, servers = cache_on(3)
+    cache.set(KEY, version(1))
+    for server in servers:
+        server.errors = [MemcacheServerError("object too large for cache")]
+
+    cache.set(KEY, version(2))
+
+    assert cache.get(KEY) is NO_VALUE
+
+
+def test_several_keys_at_once():
+    cache, _ = cache_on(3)
+
+    cache.set_multi({"a": version(1), "b": version(2)})
+    cache.delete_multi(["a"])
+
+    assert cache.get_multi(["a", "b"]) == [NO_VALUE, version(2)]
+
+
+def test_first_server_is_that_of_the_stock_backend():
+    hasher = PyMemcacheBackend({"url": urls(5)}).client.hasher
+
+    for key in "abcdefgh":
+        chosen = servers_of(key, tuple(urls(5)))
+        assert (chosen[0], len(set(chosen))) == (hasher.get_node(key), 3)
+
+
+@pytest.mark.parametrize(("options", "timeout"), [({}, 1), ({"socket_timeout": 0.2}, 0.2)])
+def test_each_request_is_confirmed_within_the_timeout_and_never_repeated(options, timeout):
+    cache = ReplicatedBackend({"url": urls(1), "enable_retry_client": True, **options})
+
+    (connection,) = cache.client.clients.values()
+    assert (connection.timeout, connection.connect_timeout, connection.default_noreply) == (timeout, timeout, False)
+    assert not cache.enable_retry_client
