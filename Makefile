@@ -50,7 +50,7 @@ DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo unit coverage format dist test e2e installed conformance servers contract acceptance record cluster kolla images soak pythons check bench docs generate cases lock clean debian
+.PHONY: help demo unit coverage format dist test e2e installed conformance servers contract acceptance record cluster kolla images soak mutants pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -127,6 +127,10 @@ soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-e
 	@$(PY) tools/keycloak.py
 	@$(PY) -m pytest -m "soak and not acceptance" $(or $(TESTS),tests/delegation/soak tests/e2e tests/gate)
 
+mutants: .venv/.ready  ## check that tests catch faults in the code that guards data and access (MODULE=PATH checks one module)
+	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/mutants.txt
+	@$(PY) -m tools.mutants $(MODULE)
+
 pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (fetched once, cached)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
 
@@ -171,6 +175,7 @@ lock: .tools/bin/uv  ## update the lock files (UPGRADE=1 takes the newest allowe
 	@$(COMPILE) pyproject.toml --extra local --group dev --group bench -o locks/bench.txt
 	@$(COMPILE) pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
 	@$(COMPILE) --group soak --constraint locks/dev.txt -o locks/soak.txt
+	@$(COMPILE) --group mutants --constraint locks/dev.txt -o locks/mutants.txt
 	@$(COMPILE) --group glance -o locks/glance.txt
 	@$(COMPILE) --group heat -o locks/heat.txt
 	@$(COMPILE) --group docs -o locks/docs.txt

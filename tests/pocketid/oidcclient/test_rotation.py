@@ -287,3 +287,50 @@ def test_yielding_to_an_older_secret_is_bounded_by_spacing_and_window(least: int
     assert isinstance(waits, Deferred)
     assert waits.until == opens + timedelta(seconds=seconds)
     assert due(waits.until, anchor, nightly, UTC, spacing) == Rotate()
+
+
+DAILY = declared("24h")
+SLOT = at("2026-03-02T13:00")
+"""The end of the instance's spacing, an hour after the secret became due."""
+
+
+@pytest.mark.parametrize(
+    ("now", "older_is_due", "until"),
+    [
+        (SLOT - SECOND, False, SLOT),
+        (SLOT, False, None),
+        (SLOT, True, SLOT + 60 * SECOND),
+        (SLOT + 60 * SECOND, True, None),
+    ],
+)
+def test_due_secret_waits_for_the_spacing_and_gives_an_older_one_a_minute(now, older_is_due, until) -> None:
+    found = verdict(now, "2026-03-01T12:00", DAILY, spacing=Spacing(SLOT - HOUR, HOUR, older_is_due))
+
+    assert found == Rotate() if until is None else (found.reason, found.until) == (Deferral.MIN_SPACING, until)
+
+
+@pytest.mark.parametrize("spec", [None, declared(opens="0 3 * * 6", enabled=False)])
+def test_disabled_rotation_has_no_opening(spec) -> None:
+    assert rotations.opening(SLOT, spec, UTC) is None
+
+
+@pytest.mark.parametrize(("ahead", "is_believed"), [(HOUR, True), (HOUR + SECOND, False)])
+def test_time_of_a_rotation_may_be_one_hour_ahead(ahead, is_believed) -> None:
+    assert (rotations.past_time((SLOT + ahead).isoformat(), SLOT) is not None) is is_believed
+
+
+@pytest.mark.parametrize(
+    ("spec", "words"),
+    [
+        (declared("876601h"), ": interval '876601h'"),
+        (declared(opens="0 3 * * *", closes="24h"), " 24h apart"),
+        (declared(opens="0,59 13,14 * * *", closes="1h"), " 1m apart"),
+        (declared(opens="@every 1h30m1s", closes="2h"), " 1h30m1s apart"),
+    ],
+)
+def test_invalid_schedule_names_its_field_and_limit(spec, words) -> None:
+    assert words in verdict(SLOT, SLOT, spec).message
+
+
+def test_interval_may_be_a_hundred_years() -> None:
+    assert isinstance(verdict(SLOT, SLOT, declared("876600h")), NotDue)
