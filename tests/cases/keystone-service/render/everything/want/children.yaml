@@ -115,7 +115,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-022739f6
+          name: keystone-config-7a7639f5
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -327,7 +327,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-022739f6
+  name: keystone-config-7a7639f5
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -368,7 +368,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 64d85ed6ed7dc546
+    moorage.internal/template-hash: bf85458e01aac810
 spec:
   backoffLimit: 4
   template:
@@ -391,7 +391,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-022739f6
+          name: keystone-config-7a7639f5
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -486,7 +486,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: 2447193730f5011f
+    moorage.internal/template-hash: b18338d45d0ca82a
 spec:
   backoffLimit: 4
   template:
@@ -509,7 +509,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-022739f6
+          name: keystone-config-7a7639f5
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -641,7 +641,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-022739f6
+              name: keystone-config-7a7639f5
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

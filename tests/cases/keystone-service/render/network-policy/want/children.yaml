@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-bd80d24f
+          name: keystone-config-c1f4ae40
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -344,7 +344,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-bd80d24f
+  name: keystone-config-c1f4ae40
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -406,7 +406,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 6e3eb9e1a2b8f48a
+    moorage.internal/template-hash: 7a29502c8fdc7350
 spec:
   backoffLimit: 4
   template:
@@ -428,7 +428,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-bd80d24f
+          name: keystone-config-c1f4ae40
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -531,7 +531,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
-    moorage.internal/template-hash: 4f18448fc77d52da
+    moorage.internal/template-hash: ebc58ff23a4f8311
 spec:
   backoffLimit: 4
   template:
@@ -553,7 +553,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-bd80d24f
+          name: keystone-config-c1f4ae40
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -749,7 +749,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-bd80d24f
+              name: keystone-config-c1f4ae40
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

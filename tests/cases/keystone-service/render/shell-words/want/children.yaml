@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-30deb5bb
+          name: keystone-config-cd68990b
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -337,7 +337,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-30deb5bb
+  name: keystone-config-cd68990b
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -376,7 +376,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 0f5840279b82669f
+    moorage.internal/template-hash: 4492b0285898a519
 spec:
   backoffLimit: 4
   template:
@@ -398,7 +398,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-30deb5bb
+          name: keystone-config-cd68990b
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -501,7 +501,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 27a12c8a3ab28e29
-    moorage.internal/template-hash: f60ca026ac37e537
+    moorage.internal/template-hash: 3cefb212a1370e80
 spec:
   backoffLimit: 4
   template:
@@ -523,7 +523,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-30deb5bb
+          name: keystone-config-cd68990b
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -662,7 +662,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-30deb5bb
+              name: keystone-config-cd68990b
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys
