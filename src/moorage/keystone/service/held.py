@@ -36,9 +36,7 @@ def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[Held
     if held := connections.held_change(state):
         yield held
 
-    endpoint = state.inputs.endpoint_hold
-    if endpoint is not None and endpoint.cause != PROBE_PENDING:
-        yield endpoint
+    yield from (hold for hold in state.inputs.probe_holds.values() if hold.cause != PROBE_PENDING)
 
     database = find(reported, "DatabaseReady")
     if database is not None and database.reason == EXISTING_DATABASE:

@@ -12,7 +12,7 @@ from moorage.core.conditions import Condition, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome
-from moorage.keystone.types.service import MAX_CAUSE_LENGTH, MAX_SKIPPED, PUBLIC_ENDPOINT_READY
+from moorage.keystone.types.service import MAX_CAUSE_LENGTH, MAX_SKIPPED
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
@@ -26,6 +26,7 @@ from .backend_fault import backend_fault
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
 from .held import held_change
+from .probed_settings import PROBED_SETTINGS
 from .state import KeystoneState
 from .upgrade import decide as upgrade
 from .upgrade import progress as upgrade_progress
@@ -35,7 +36,8 @@ REQUIRED: Final = (
     "DeploymentReady", "BootstrapReady", "KeystoneAPIReady", "TrustFlushReady", "IdentityBackendsReady",
 )  # fmt: skip
 """The conditions that Ready aggregates, causes first."""
-OPTIONAL: Final = (*features.REASONS, "KeyBackupReady", "PasswordRotationReady", PUBLIC_ENDPOINT_READY)
+_PROBED: Final = {setting.condition: TRIAL_REASONS for setting in PROBED_SETTINGS}
+OPTIONAL: Final = (*features.REASONS, "KeyBackupReady", "PasswordRotationReady", *_PROBED)
 """The conditions of optional features. They count towards Ready while they exist."""
 EXTRA_CONFIG: Final = "ExtraConfigHealthy"
 _KEYS: Final = ("Available", "Rotated", "Invalid")
@@ -70,7 +72,7 @@ REASONS: Final = {
     "PasswordRotationReady": (
         "PasswordRotationConfigured", "PasswordNotRotatable", "PushSecretNotSynced", *features.WRITE_REASONS,
     ),
-    PUBLIC_ENDPOINT_READY: TRIAL_REASONS,
+    **_PROBED,
     EXTRA_CONFIG: ("ExtraConfigHealthy", "OwnedKeyOverridden", "UnknownOption"),
     "Ready": ("AllReady", "NotAllReady"),
 }  # fmt: skip
