@@ -12,7 +12,7 @@ from tests.cli.conftest import EXAMPLE
 from tests.cli.runner import run_moorage
 
 from moorage.core.errors import InputError
-from moorage.delegation.admin.trial_token import SvidFiles, trial_token
+from moorage.delegation.admin.check_token import SvidFiles, check_token
 from moorage.delegation.config import read_secret
 from moorage.delegation.store.archive import read_archive
 from moorage.delegation.store.etcd import _tls_context
@@ -103,7 +103,7 @@ def test_oversized_client_certificate(huge, tmp_path, names):
         _tls_context(Mock(ca_file=None, cert_file=certificate, key_file=key, endpoints=()))
     with (
         pytest.raises(InputError, match="larger than 16 MiB"),
-        trial_token(Mock(), {}, SvidFiles(certificate, key, "")),
+        check_token(Mock(), {}, SvidFiles(certificate, key, "")),
     ):
         pass
 

@@ -87,13 +87,13 @@ def _is_whole(registry: Registry, served: ServedType, request: Request, obj: Jso
     if not (meta.keys() <= _FREE if served.custom else _is_plain(served.structural.root, obj)):
         return False
     tried = copied(obj)
-    trial = Request(request.method, request.target, {"fieldValidation": "Strict"}, {})
+    strict = Request(request.method, request.target, {"fieldValidation": "Strict"}, {})
     try:
-        tried = strategy.decode_object(registry, served, trial, (tried, []))
+        tried = strategy.decode_object(registry, served, strict, (tried, []))
     except StatusError:
         return False
     strategy.default(served, tried)
-    return not trial.warnings and encode(tried) == encode(obj)
+    return not strict.warnings and encode(tried) == encode(obj)
 
 
 def _is_plain(node: Node, value: Any) -> bool:

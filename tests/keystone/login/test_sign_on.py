@@ -13,7 +13,7 @@ from moorage.keystone.login.facts import Access, Assignment, NoAnswer
 from moorage.keystone.login.sign_on.decide import explain
 from moorage.keystone.login.sign_on.facts import Account, Registration, SignOnFacts, UserState
 from moorage.keystone.login.sign_on.report import to_text
-from moorage.keystone.login.sign_on.trial import try_login
+from moorage.keystone.login.sign_on.simulation import try_login
 from moorage.keystone.mapping.matching import unlimited_search
 from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.federation import MappingRules
@@ -34,8 +34,10 @@ PAGE = json.dumps({"help": "", "claims": ANN | {"address": "{}"}}, indent=2)
 
 def facts(claims=ANN, account=MEMBER, **changes):
     mapping = MappingRules("live", RULES)
-    trial = try_login(BACKEND.spec, mapping, claims, unlimited_search)
-    return replace(SignOnFacts("", "", BACKEND, False, Registration("1", mapping), claims, trial, account), **changes)
+    simulation = try_login(BACKEND.spec, mapping, claims, unlimited_search)
+    return replace(
+        SignOnFacts("", "", BACKEND, False, Registration("1", mapping), claims, simulation, account), **changes
+    )
 
 
 @pytest.mark.parametrize(
@@ -43,7 +45,7 @@ def facts(claims=ANN, account=MEMBER, **changes):
     [
         ({}, "passed", None),
         ({"backend": FAILING}, "passed", None),
-        ({"backend": FAILING, "trial": None}, "failed", "BackendFailing"),
+        ({"backend": FAILING, "simulation": None}, "failed", "BackendFailing"),
         ({"user": "Ann"}, "passed", None),
         ({"user": "bob"}, "unknown", "OtherUser"),
         ({"registration": None}, "failed", "IdentityProviderDisabled"),
@@ -113,6 +115,9 @@ def test_group_overage_is_named():
 
 def test_bearer_token_is_not_asked_for_a_nonce():
     rules = [{"remote": [{"type": key}], "local": [{"user": {"name": "ann"}}]} for key in ("OIDC-groups", "OIDC-nonce")]
-    trial = try_login(BACKEND.spec, MappingRules("live", rules), {}, unlimited_search)
+    simulation = try_login(BACKEND.spec, MappingRules("live", rules), {}, unlimited_search)
 
-    assert explain(facts(trial=trial, is_bearer=True)).cause.message == "the rules need groups, and no value arrived"
+    assert (
+        explain(facts(simulation=simulation, is_bearer=True)).cause.message
+        == "the rules need groups, and no value arrived"
+    )

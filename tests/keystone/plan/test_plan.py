@@ -253,7 +253,7 @@ async def test_a_failed_fetch_is_a_plain_warning(env, tmp_path):
     assert "operator's log" not in result.stdout
 
 
-async def test_trial_is_assumed_to_find_the_members_of_groups(env):
+async def test_temporary_domain_is_assumed_to_find_the_members_of_groups(env):
     env.cloud.directory_groups = {"1": "staff"}
     backend = with_roles(staff="member")
     await env.apply([*prerequisites(env.auth_url), backend])

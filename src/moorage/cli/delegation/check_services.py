@@ -54,19 +54,19 @@ def check_services(
     Example:  moorage delegation check-services Heat --os-cloud member
     """
     from moorage.delegation.admin import service_checks
-    from moorage.delegation.admin.trial_token import SvidFiles, trial_token, try_limited, workload_trial_token
+    from moorage.delegation.admin.check_token import SvidFiles, check_token, try_limited, workload_check_token
 
     if grantee is None:
-        trial = partial(workload_trial_token, cloud)
+        new_token = partial(workload_check_token, cloud)
     else:
-        trial = partial(trial_token, cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle))
+        new_token = partial(check_token, cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle))
 
-    with trial() as token:
+    with new_token() as token:
         results = list(service_checks.check_services(cloud, token, skip))
 
     rows = []
     for check, verdict in results:
-        final = try_limited(cloud, trial, check) if verdict.result == "ok" and not check.calls else verdict
+        final = try_limited(cloud, new_token, check) if verdict.result == "ok" and not check.calls else verdict
         rows.append(asdict(check) | final._asdict())
 
     columns = {name.upper(): itemgetter(name) for name in ("service", "region", "calls", "result", "detail")}

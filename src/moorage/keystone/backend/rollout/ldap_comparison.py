@@ -62,8 +62,8 @@ class LdapEdit:
                 return by_probes
             return Comparison(Result.PASSED, Result.PASSED)
 
-        is_explained = fault is not None and (fault.impact or report.declared is Outcome.UNREACHABLE)
-        cause = fault if fault and is_explained else report.cause
+        is_unreachable = report.declared is Outcome.UNREACHABLE
+        cause = fault if fault and (fault.impact or is_unreachable) else report.cause
         if report.served in (Outcome.PASSED, Outcome.INCOMPLETE):
             return Comparison(Result.PASSED, Result.FAILED, cause)
         if cause.impact:

@@ -39,7 +39,7 @@ def _pool_key(values: Mapping[str, str]) -> str:
     """Spell a STARTTLS URL with a final slash.
 
     A worker keeps one pool for each URL text until it restarts, and the first use decides whether that pool encrypts.
-    With one spelling, turning STARTTLS on would have no effect, and a failed trial could break the working settings.
+    With one spelling, turning STARTTLS on would have no effect, and a failed test could break the working settings.
     """
     url = values["url"].strip().rstrip("/")
     return f"{url}/" if values.get("use_tls", "").lower() in TRUE_WORDS else url

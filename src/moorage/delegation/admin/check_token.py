@@ -27,7 +27,7 @@ from .service_checks import NAME_OWN_TYPE, Check, Verdict
 _LIFETIME: Final = 900
 """Seconds. The grant expires by itself if the command is killed."""
 _TIMEOUT: Final = 60
-_TRIAL_ISSUER: Final = "urn:moorage:check-services"
+_ISSUER: Final = "urn:moorage:check-services"
 
 
 class SvidFiles(NamedTuple):
@@ -37,7 +37,7 @@ class SvidFiles(NamedTuple):
 
 
 @contextmanager
-def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles, **fields: object) -> Iterator[str]:
+def check_token(cloud: Cloud, service: JsonObject, svid: SvidFiles, **fields: object) -> Iterator[str]:
     _check_files(svid)
 
     request = {"grantee_client_id": service["client_id"], **fields}
@@ -50,23 +50,23 @@ def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles, **fields: ob
 
 
 @contextmanager
-def workload_trial_token(cloud: Cloud, **fields: object) -> Iterator[str]:
+def workload_check_token(cloud: Cloud, **fields: object) -> Iterator[str]:
     """Act as the workload's issuer, with a key that exists only in this process."""
     name = f"check-services-{uuid.uuid4().hex[:8]}"
     key = ECKey.generate_key("P-256", {"kid": name})
-    grantee = {"name": name, "issuer": _TRIAL_ISSUER, "subject": name, "keys": [key.as_dict(private=False)]}
+    grantee = {"name": name, "issuer": _ISSUER, "subject": name, "keys": [key.as_dict(private=False)]}
 
     with _temporary_grant(cloud, {"grantee_workload": grantee, "expires_at": _expiry(), **fields}) as grant:
         now = int(time.time())
-        claims = {"iss": _TRIAL_ISSUER, "sub": name, "aud": grant["links"]["workload"], "iat": now, "exp": now + 60}
+        claims = {"iss": _ISSUER, "sub": name, "aud": grant["links"]["workload"], "iat": now, "exp": now + 60}
         yield cloud.log_in_as_workload(name, jwt.encode({"alg": "ES256", "kid": name}, claims, key))
 
 
-def try_limited(cloud: Cloud, trial: Callable[..., AbstractContextManager[str]], check: Check) -> Verdict:
+def try_limited(cloud: Cloud, new_token: Callable[..., AbstractContextManager[str]], check: Check) -> Verdict:
     """Repeat a passed check under a grant for its service alone. A refusal only warns, since other grants work."""
     limited = f"a grant limited to {check.service_type}"
     try:
-        with trial(services=[check.service_type]) as token:
+        with new_token(services=[check.service_type]) as token:
             is_refused = cloud.read(check.url, token).status == 401
     except (ClientException, MoorageError) as error:
         return Verdict("ok", warning=f"could not try {limited}: {error}")

@@ -23,10 +23,10 @@ from moorage.openstack.identity.errors import Forbidden, Refused, ServerFailed
 
 from .state import LOCKS_OUT, REFUSED, UNUSABLE, ConfigState, DesiredConfig, UserLookup
 
-TRIAL_PREFIX: Final = "moorage-trial-"
-_TRIAL_DESCRIPTION: Final = "Moorage tries LDAP settings here, and deletes this domain afterwards."
+TEMPORARY_DOMAIN_PREFIX: Final = "moorage-trial-"
+_DESCRIPTION: Final = "Moorage tries LDAP settings here, and deletes this domain afterwards."
 _POOL_OPTIONS: Final = {"pool_connection_lifetime": "60", "pool_retry_max": "1"}
-"""A repeated trial gets a new connection, and an unreachable server occupies a worker for only one timeout."""
+"""A repeated test gets a new connection, and an unreachable server occupies a worker for only one timeout."""
 _ENABLED_IS_TEXT: Final = (
     "it reads user_enabled_attribute as text instead of a Boolean, so disabled users could log in (OSSA-2026-007):"
     " upgrade Keystone, or remove that option and exclude those users with spec.ldap.users.filter"
@@ -34,18 +34,18 @@ _ENABLED_IS_TEXT: Final = (
 _AFTER_PORT: Final = re.compile(r"(?<![:/])[/?].*")
 
 
-def trial_domain_name(state: DirectoryState) -> str:
-    return f"{TRIAL_PREFIX}{domain_id_of(state.served.metadata.uid)}"
+def temporary_domain_name(state: DirectoryState) -> str:
+    return f"{TEMPORARY_DOMAIN_PREFIX}{domain_id_of(state.served.metadata.uid)}"
 
 
 async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
     """A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it."""
     assert directory.desired is not None
-    domain = await identity.create_disabled_domain(trial_domain_name(state), _TRIAL_DESCRIPTION)
+    domain = await identity.create_disabled_domain(temporary_domain_name(state), _DESCRIPTION)
     try:
         await identity.directory.replace_config(domain.id, _isolated(directory.desired))
     except (Forbidden, Refused, ServerFailed) as error:
-        return replace(directory, trial_domain=domain.id, trial=UserLookup(REFUSED, str(error)))
+        return replace(directory, temporary_domain=domain.id, temporary_lookup=UserLookup(REFUSED, str(error)))
 
     names = state.directory.users if state.directory else ()
     lookup = await find_user(identity, domain.id, *names, may_list=not names)
@@ -55,16 +55,16 @@ async def try_config(state: DirectoryState, identity: Identity, directory: Confi
     changes_options = directory.stored not in (None, directory.desired.visible)
     if lookup.found and changes_options and (loss := await _loss(state, identity, domain.id, lookup)):
         lookup = UserLookup(LOCKS_OUT, loss)
-    return replace(directory, trial_domain=domain.id, trial=lookup)
+    return replace(directory, temporary_domain=domain.id, temporary_lookup=lookup)
 
 
-async def _loss(state: DirectoryState, identity: Identity, trial_domain: str, tried: UserLookup) -> str:
+async def _loss(state: DirectoryState, identity: Identity, temporary_domain: str, tried: UserLookup) -> str:
     """Report whom the new settings do not find. Groups that are empty with the stored settings too are no loss."""
     if tried.all_disabled:  # only an unbounded list could show that the stored settings enable nobody either
         return NO_ENABLED_USER
 
     groups = group_names(state.served.spec)
-    if not groups or await find_member(identity, trial_domain, groups, tried):
+    if not groups or await find_member(identity, temporary_domain, groups, tried):
         return ""
 
     served = await find_user(identity, state.domain_id, tried.detail, may_list=False)
@@ -76,9 +76,9 @@ async def _loss(state: DirectoryState, identity: Identity, trial_domain: str, tr
 async def try_stored_config(identity: Identity, directory: ConfigState) -> ConfigState:
     """Confirm a failure, because a pooled connection may only have gone stale.
 
-    Without a trial, the write is yet to be announced, so the next reconcile confirms it.
+    Without a test, the write is yet to be announced, so the next reconcile confirms it.
     """
-    for _ in range(2 if directory.trial else 1):
+    for _ in range(2 if directory.temporary_lookup else 1):
         lookup = await find_user(identity, directory.domain, ANY_NAME, may_list=False)
         if lookup.result != UNUSABLE:
             return replace(directory, served=Result.PASSED)
@@ -95,7 +95,7 @@ def _changes_enabled_flag(stored: JsonObject | None, desired: DesiredConfig) -> 
 
 
 def _isolated(desired: DesiredConfig) -> JsonObject:
-    """Give the trial a connection pool of its own, because a failed search can leave a dead connection in it.
+    """Give the test a connection pool of its own, because a failed search can leave a dead connection in it.
 
     A worker shares one pool among all domains with the same URL text, and libldap ignores the DN in a server's URL.
     Pools are never closed, so the DN depends on the settings instead of being new each time. Turning the pool off would

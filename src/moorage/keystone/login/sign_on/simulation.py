@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from moorage.keystone.backend.settings.federation.desired import adoption_of, rules_of, same_rules
 from moorage.keystone.backend.settings.mappings.exported import has_declared_effect
-from moorage.keystone.backend.settings.mappings.simulation import Trial, try_backend
+from moorage.keystone.backend.settings.mappings.simulation import Simulation, try_backend
 from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.matching import Search
 from moorage.keystone.mapping.rules import Schema, honors_domains
@@ -18,21 +18,21 @@ from moorage.openstack.identity.federation import MappingRules
 _REMOTE_USER: Final = "REMOTE_USER"
 
 
-def try_login(spec: Spec, mapping: MappingRules | None, claims: Mapping[str, Any], search: Search) -> Trial:
+def try_login(spec: Spec, mapping: MappingRules | None, claims: Mapping[str, Any], search: Search) -> Simulation:
     """Without Keystone's mapping, use the backend's rules."""
-    trial = try_backend(spec, {name: value for name, value in claims.items() if name != _REMOTE_USER}, search)
-    failure = trial.mapped.failure
+    simulation = try_backend(spec, {name: value for name, value in claims.items() if name != _REMOTE_USER}, search)
+    failure = simulation.mapped.failure
     if mapping is None or (failure and failure.kind == "OtherProvider"):
-        return trial
+        return simulation
 
     # Behind its own Apache, Keystone takes this variable as the name if the rules give none.
     remote_user = str(claims.get(_REMOTE_USER, "")) if spec.keystone_ref.is_external else ""
-    environ = {**trial.claims, **({_REMOTE_USER: remote_user} if remote_user else {})}
+    environ = {**simulation.claims, **({_REMOTE_USER: remote_user} if remote_user else {})}
     mapped = login(mapping.rules, environ, search, schema_2=honors_domains(mapping.version))
     if remote_user and not mapped.failure and not mapped.user.get("name"):
         mapped = replace(mapped, user=mapped.user | {"name": remote_user})
 
-    return replace(trial, mapped=mapped)
+    return replace(simulation, mapped=mapped)
 
 
 def is_declared(mapping: MappingRules, backend: KeystoneIdentityBackend) -> bool:
