@@ -1,9 +1,9 @@
-"""Record a data directory as an earlier commit writes it, for the tests in tests/compatibility.
+"""Record a data directory as a tagged release writes it, for the tests in tests/compatibility.
 
-    .venv/bin/python tools/data_fixture.py 1aa9512
+    .venv/bin/python tools/data_fixture.py 0.6.0
 
-Runs that commit's `moorage up`, deploys the example Keystone, creates a project and stops. The archive holds `data/`,
-`expected.json` (the objects as that commit served them) and, if that commit has `moorage backup`, a `backup.tar.gz` of
+Runs that release's `moorage up`, deploys the example Keystone, creates a project and stops. The archive holds `data/`,
+`expected.json` (the objects as that release served them) and, if that release has `moorage backup`, a `backup.tar.gz` of
 the running machine. Its keys are generated for the fixture and protect nothing.
 """
 
@@ -64,9 +64,9 @@ async def populate(work: Path) -> JsonObject:
     return {"objects": objects, "url": url, "login": LOGIN, "project": project}
 
 
-def record(commit: str, work: Path) -> None:
-    """Run `commit` in the empty directory `work` and archive its data."""
-    source = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
+def record(version: str, work: Path) -> None:
+    """Run a release in the empty directory `work` and archive its data."""
+    source = subprocess.check_output(["git", "archive", f"v{version}"], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=source, cwd=work, check=True)
     environment = {**os.environ, "PYTHONPATH": str(work / "src")}
     moorage, data = [sys.executable, "-m", "moorage.cli"], f"--data={work / 'data'}"
@@ -82,7 +82,7 @@ def record(commit: str, work: Path) -> None:
         finally:
             process.terminate()
     (work / "expected.json").write_text(json.dumps(expected))
-    with tarfile.open(ROOT / "tests/compatibility" / f"data-{commit}.tar.xz", "w:xz") as archive:
+    with tarfile.open(ROOT / "tests/compatibility" / f"data-{version}.tar.xz", "w:xz") as archive:
         for name in names:
             archive.add(work / name, name, filter=lambda item: None if "__pycache__" in item.name else item)
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 import yaml
 from prometheus_client import generate_latest
+from tests.compatibility.releases import RELEASES
 
 from moorage.app.systems import CONTROLLERS  # noqa: F401  registers their metrics
 from moorage.cinder.audit import findings as cinder_findings
@@ -18,7 +19,6 @@ from moorage.delegation.config import section_models
 from moorage.keystone.audit import findings as keystone_findings
 from moorage.runtime.metrics import Metrics
 
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f")
 ROOT = Path(__file__).parents[2]
 
 

@@ -1,8 +1,8 @@
-"""Record a delegation store, audit log and backup as a commit of 0.6.0 or later writes them.
+"""Record a delegation store, audit log and backup as release 0.6.0 or a later one writes them.
 
-    .venv/bin/python -m tests.compatibility.record_delegation COMMIT
+    .venv/bin/python -m tests.compatibility.record_delegation VERSION
 
-The archive holds `service/`, `backup` and `expected.json`, the records as that commit served them. It holds no
+The archive holds `service/`, `backup` and `expected.json`, the records as that release served them. It holds no
 certificates, which would expire. Its keys are generated for the fixture and protect nothing.
 """
 
@@ -78,13 +78,13 @@ async def populate():
         }
 
 
-def record(commit, work):
-    """Run this file again in `work`, on the source and test harness of `commit`, and archive what it writes."""
-    source = subprocess.check_output(["git", "archive", commit, "src", "tests"], cwd=Path(__file__).parents[2])
+def record(version, work):
+    """Run this file again in `work`, on the source and test harness of a release, and archive what it writes."""
+    source = subprocess.check_output(["git", "archive", f"v{version}", "src", "tests"], cwd=Path(__file__).parents[2])
     subprocess.run(["tar", "-x"], input=source, cwd=work, check=True)
     environment = {**os.environ, "PYTHONPATH": f"{work}/src:{work}"}
     subprocess.run([sys.executable, Path(__file__).resolve()], cwd=work, env=environment, check=True)
-    with tarfile.open(Path(__file__).with_name(f"delegation-{commit}.tar.xz"), "w:xz") as archive:
+    with tarfile.open(Path(__file__).with_name(f"delegation-{version}.tar.xz"), "w:xz") as archive:
         for name in ("delegation.conf", "master.key", "password", "delegation.db", "audit"):
             archive.add(work / "service" / name, f"service/{name}")
         for name in ("backup", "expected.json"):

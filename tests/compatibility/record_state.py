@@ -1,6 +1,6 @@
 """Record a state file of `apply` as this checkout writes it, with the contents of its stub cloud.
 
-    .venv/bin/python -m tests.compatibility.record_state COMMIT
+    .venv/bin/python -m tests.compatibility.record_state VERSION
 
 Its passwords and keys are those of the tests, and protect nothing.
 """

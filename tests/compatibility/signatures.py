@@ -1,6 +1,6 @@
 """List the public members and parameters of the released Python names.
 
-To record a release, run this file with that release on PYTHONPATH and its commit as the argument.
+To record a release, run this file with that release on PYTHONPATH and its version as the argument.
 """
 
 import importlib

@@ -4,17 +4,15 @@ import importlib
 import sys
 
 import pytest
-from tests.compatibility.interface import CATEGORIES, RELEASES, recorded
+from tests.compatibility.interface import CATEGORIES, recorded
+from tests.compatibility.releases import RELEASES
 from tests.compatibility.signatures import signatures
 
 from moorage.compat import MOVED_MODULES
 
-RECORDS = (*RELEASES, "3939256", "7796990")
-"""The last two are second records of 0.5.0 and 0.6.0. With the same code, they need no data or upgrade tests."""
-
 
 def released(category):
-    lines = {line for release in RECORDS for line in recorded("interface", release) if line.split()[0] == category}
+    lines = {line for release in RELEASES for line in recorded("interface", release) if line.split()[0] == category}
     assert lines
     return lines
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 from tests.compatibility.archives import unpack
-from tests.compatibility.interface import RELEASES
+from tests.compatibility.releases import RELEASES
 from tests.real.process import Command
 from tests.waiting import until
 

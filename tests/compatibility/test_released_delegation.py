@@ -6,7 +6,7 @@ import json
 import pytest
 from click.testing import CliRunner
 from tests.compatibility.archives import unpack
-from tests.compatibility.interface import RELEASES
+from tests.compatibility.releases import RELEASES
 from tests.delegation.harness import configure, running_service, spiffe_id
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
 

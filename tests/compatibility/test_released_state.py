@@ -4,8 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
-from tests.compatibility.interface import RELEASES
 from tests.compatibility.record_state import ADDRESS, tables
+from tests.compatibility.releases import RELEASES
 from tests.keystone.state.harness import directory, open_site
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import aiohttp
 import pytest
-from tests.compatibility.interface import RELEASES
+from tests.compatibility.releases import COMMITS, RELEASES
 from tests.delegation.harness import Service, configure
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness as workloads
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.acceptance
 ROOT = Path(__file__).parents[2]
 COMMAND = Path(sys.executable).with_name("moorage")
 ALICE = static_user("alice")
-releases_without_workloads = pytest.mark.parametrize("earlier", ["1aa9512", "c38b39f"], indirect=True)
+releases_without_workloads = pytest.mark.parametrize("earlier", ["0.2.0", "0.3.0"], indirect=True)
 
 
 class Node(Service):
@@ -62,7 +62,7 @@ def python(release, *arguments):
 @pytest.fixture(params=RELEASES[1:])  # 0.1.0 had no delegation service
 def earlier(request, tmp_path):
     (tmp_path / "release").mkdir()
-    source = subprocess.check_output(["git", "archive", request.param, "src", "tests"], cwd=ROOT)
+    source = subprocess.check_output(["git", "archive", COMMITS[request.param], "src", "tests"], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=source, cwd=tmp_path / "release", check=True)
     return tmp_path / "release"
 
@@ -168,7 +168,7 @@ async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
     assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
 
 
-@pytest.mark.parametrize("earlier", ["681f8c6", "3939256"], indirect=True)
+@pytest.mark.parametrize("earlier", ["0.4.0", "0.5.0"], indirect=True)
 async def test_older_nodes_refuse_a_limited_grant(nodes, earlier):
     new, old = nodes
     cluster = workloads.Issuer()
@@ -194,7 +194,7 @@ async def test_older_nodes_refuse_a_limited_grant(nodes, earlier):
 
 @pytest.mark.parametrize(
     ("earlier", "services"),
-    [("1aa9512", None), ("c38b39f", None), ("681f8c6", ["image"]), ("3939256", ["image"])],
+    [("0.2.0", None), ("0.3.0", None), ("0.4.0", ["image"]), ("0.5.0", ["image"])],
     indirect=["earlier"],
 )
 async def test_an_older_restore_does_not_revive_a_grant_that_it_cannot_read(nodes, earlier, services, tmp_path):
@@ -241,7 +241,7 @@ async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):
     await roll(nodes, earlier, kept, revoked)
 
 
-@pytest.mark.parametrize("earlier", ["681f8c6"], indirect=True)
+@pytest.mark.parametrize("earlier", ["0.4.0"], indirect=True)
 async def test_the_mark_of_an_older_foreign_node_is_cleared(nodes, earlier):
     live, spare = nodes
     kept = await live.grant(ALICE)

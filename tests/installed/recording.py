@@ -9,7 +9,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.compatibility.behavior import Result
-from tests.compatibility.interface import RELEASES, recorded
+from tests.compatibility.interface import recorded
+from tests.compatibility.releases import RELEASES
 from tests.real.ports import free_port
 from tests.real.wheels import user_environment
 

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import yaml
 from tests.compatibility.behavior import breaks
-from tests.compatibility.interface import RELEASES
+from tests.compatibility.releases import COMMITS, RELEASES
 from tests.docs.commands import ROOT, blocks, commands
 from tests.docs.reader import fill_in_directory
 from tests.installed.recording import RecordingShell
@@ -38,7 +38,7 @@ CORRECTED_RESULTS = []
 @pytest.fixture(scope="module")
 def release(tmp_path_factory):
     folder = tmp_path_factory.mktemp("release")
-    run("git", "archive", "--output", folder / "release.tar", RELEASES[-1], cwd=ROOT)
+    run("git", "archive", "--output", folder / "release.tar", COMMITS[RELEASES[-1]], cwd=ROOT)
     run("tar", "-xf", "release.tar", cwd=folder)
     return folder
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from tests.compatibility.releases import COMMITS
 from tests.e2e.cinder import deployment
 from tests.e2e.cinder.deployment import CINDER, EXAMPLES, deployed, session
 from tests.e2e.cinder.volume_data import Volumes
@@ -24,7 +25,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)
 def volumes(tmp_path, monkeypatch):
     release = tmp_path / "release"
     release.mkdir()
-    archive = ["git", "archive", "72ea0cd", "src", "packages", "examples"]
+    archive = ["git", "archive", COMMITS["0.5.0"], "src", "packages", "examples"]
     subprocess.run(["tar", "-x"], input=subprocess.check_output(archive, cwd=EXAMPLES.parent), cwd=release, check=True)
 
     monkeypatch.setenv("PYTHONPATH", str(release / "src"))

@@ -197,7 +197,7 @@ async def test_two_upgrades_and_then_another_database(env):
 
 @pytest.mark.slow
 async def test_an_upgrade_that_an_earlier_operator_began_is_not_migrated_again(env):
-    """Release b078949 ran the whole `db_sync` before the rollout, and recorded no phases."""
+    """Release 0.1.0 ran the whole `db_sync` before the rollout, and recorded no phases."""
     env.pods_ready = False
     await env.client.delete(DEPLOYMENT, env.key, propagation="Background")  # without one, the plain Job runs
     await declare(env, NEW)

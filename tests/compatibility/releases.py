@@ -1,0 +1,11 @@
+"""The released versions, oldest first. Each has its records in this folder."""
+
+COMMITS = {
+    "0.1.0": "b078949",
+    "0.2.0": "1aa9512",
+    "0.3.0": "c38b39f",
+    "0.4.0": "681f8c6",
+    "0.5.0": "72ea0cd",
+    "0.6.0": "5ec033f",
+}
+RELEASES = tuple(COMMITS)
