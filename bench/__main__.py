@@ -14,9 +14,9 @@ from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
-from bench import commits, report
-from bench.plan import Plan
-from bench.table import Row, plain, ranges
+from bench.harness import commits, report
+from bench.harness.plan import Plan
+from bench.harness.table import Row, plain, ranges
 
 BENCHMARKS = {
     "requests": "requests for each converged backend, and in a steady reconcile",
@@ -48,7 +48,7 @@ BENCHMARKS = {
     "panel": "API requests and time for the Horizon panel's list, with 10 and 10,000 grants",
     "heat": "a scale-up by real Heat under a grant, compared with a trust",
 }
-"""Benchmark name -> summary. Each is a module of this package with a `measure` function."""
+"""Benchmark name -> summary. Each is a module in the folder of its system, with a `measure` function."""
 SAVED = report.ROOT / ".tools/bench"
 """The results of each benchmark that the latest run completed."""
 
@@ -99,7 +99,9 @@ def _run(name: str, plan: Plan, scratch: str) -> list[Row]:
     started = time.monotonic()
     sys.stderr.write(f"{name}: {BENCHMARKS[name]} ...\n")
     try:
-        results: list[Row] = import_module(f"bench.{name}").measure(replace(plan, folder=folder))
+        results: list[Row] = import_module(f"bench.{report.system_of(name)}.{name}").measure(
+            replace(plan, folder=folder)
+        )
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 

@@ -1,7 +1,11 @@
 """A benchmark claims no advantage that its noise could explain."""
 
+from importlib import import_module
+
 import pytest
-from bench.table import paired
+from bench.__main__ import BENCHMARKS
+from bench.harness.report import system_of
+from bench.harness.table import paired
 
 
 @pytest.mark.parametrize(("rates", "is_faster"), [((0.9, 1.6, 1.8), False), ((1.1, 1.6, 1.8), True)])
@@ -18,3 +22,8 @@ def test_tolerance_is_judged_by_the_median():
 
     assert ratio.at_least(0.95)
     assert ratio.at_most(1.1)
+
+
+@pytest.mark.slow
+def test_every_benchmark_can_be_loaded():
+    assert all(callable(import_module(f"bench.{system_of(name)}.{name}").measure) for name in BENCHMARKS)

@@ -115,7 +115,7 @@ async def test_the_backup_is_restored_with_later_revocations(directory, config, 
         assert not [key for key in (await service.admin("GET", "jwks"))["keys"] if key in expected["jwks"]["keys"]]
 
 
-@pytest.mark.parametrize("directory", ["1aa9512", "c38b39f"], indirect=True)
+@pytest.mark.parametrize("directory", ["0.2.0", "0.3.0"], indirect=True)
 async def test_putting_the_store_of_the_release_back_is_a_rollback(directory, config):
     """The stores of these releases have no change IDs, so the first start is itself a change."""
     released = config.storage.path.read_bytes()

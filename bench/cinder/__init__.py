@@ -1,0 +1,1 @@
+"""Benchmarks of volume backends, and of Cinder's audit."""

@@ -1,0 +1,1 @@
+"""Benchmarks of the delegation service, its filter and its clients."""

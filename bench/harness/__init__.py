@@ -1,0 +1,1 @@
+"""Run and report benchmarks: options, load generators, servers and comparisons."""

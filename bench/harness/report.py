@@ -1,0 +1,121 @@
+"""Write a run's results: the figures that size a deployment to docs/benchmarks.md, and every goal to bench/results.md."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+
+from bench.delegation import sizing
+from bench.harness import machine
+from bench.harness.table import Row, markdown
+
+ROOT = Path(__file__).parents[2]
+SECTIONS = {
+    "Sizing memory": (
+        "RSS is resident memory. The baseline of `moorage up` is kube-apiserver, and that of a command is 1000 users.",
+        {
+            "memory": ["RSS"],
+            "cinder": ["peak RSS"],
+            "delegation": ["RSS with"],
+            "workloads": ["RSS"],
+            "audit": ["peak RSS"],
+            "directory": ["peak RSS"],
+        },
+    ),
+    "Sizing a delegation service": (sizing.EXAMPLE, {"delegation": [sizing.PREFIX]}),
+    "Keystone": (
+        "The baseline is an operator written with kopf that makes nearly the same requests, or a path without login.",
+        {
+            "converge": ["backends Ready"],
+            "federation": ["with Keystone"],
+        },
+    ),
+    "Cinder": (
+        "Half of the backends are NFS and half RBD. The baseline is Moorage with a tenth as many.",
+        {"cinder": ["operator CPU"]},
+    ),
+    "Pocket-ID": (
+        "The baseline is an operator written with kopf that makes nearly the same requests. Pocket-ID is simulated.",
+        {"pocketid": ["per CPU-second", ": CPU"], "scale": ["2500 OIDC clients"]},
+    ),
+    "Delegation": (
+        "Keystone has one worker and is the limit of every row that uses it. Every token is audited durably.",
+        {
+            "delegation": [
+                "trust tokens, 32",
+                "trust tokens, one",
+                "by the facade",
+                "against Hydra",
+            ],
+            "workloads": ["workload logins"],
+            "filter": ["the filter"],
+            "isolation": ["valid logins", "service hangs"],
+            "heat": ["Heat scale-up, against"],
+        },
+    ),
+    "One machine": (
+        "The baseline is kube-apiserver with etcd.",
+        {"store": ["over TLS, 64 writers"]},
+    ),
+}
+"""Each section's introduction, and its rows as parts of their labels, by benchmark."""
+
+
+def write(results: Mapping[str, Sequence[Row]]) -> list[Path]:
+    """Write both pages, and return their paths."""
+    sections = [_section(title, text, _select(results, parts)) for title, (text, parts) in SECTIONS.items()]
+    pages = {ROOT / "docs/benchmarks.md": _manual_page(sections), ROOT / "bench/results.md": _all_results(results)}
+    for path, text in pages.items():
+        path.write_text(text)
+    return list(pages)
+
+
+def _select(results: Mapping[str, Sequence[Row]], parts: Mapping[str, Sequence[str]]) -> list[Row]:
+    selected = []
+    for name, wanted in parts.items():
+        selected += [row for row in results.get(name, ()) if any(part in row.label for part in wanted)]
+    return selected
+
+
+def _section(title: str, introduction: str, rows: Sequence[Row]) -> str:
+    table = sizing.table(rows) if introduction == sizing.EXAMPLE else markdown(rows, with_goals=False)
+    return f"## {title}\n\n{introduction}\n\n{table}\n\n" if rows else ""
+
+
+def _manual_page(sections: Sequence[str]) -> str:
+    facts = "\n".join(f"- {line}" for line in machine.facts(Path(tempfile.gettempdir())))
+    command = " ".join(["python -m bench", *sys.argv[1:]]) if sys.argv[1:] else "make bench"
+    return f"""# Benchmarks
+
+Use these figures to size a deployment. For Keystone's and Cinder's own pods, see [Size pods](reference/pods.md).
+
+{"".join(sections)}## Method
+
+All figures come from one run of `{command}` on {datetime.now(UTC):%Y-%m-%d}. Both sides of a comparison ran in turn on the same machine,
+which also generated the load. Each ratio is the median of the pairs, and its row shows that pair's figures. The range after it holds
+the middle half of the pairs, or all of them if there are fewer than five. A ratio without a range comes from a single pair, and is
+less certain. Other figures are medians. On a virtual machine, a rate can vary severalfold between repetitions, so rely on the ratios.
+
+{facts}
+
+The run's [goals and other figures](../bench/results.md), each benchmark's method and the profiles of missed goals are in [`bench/`](../bench/README.md).
+"""
+
+
+def system_of(benchmark: str) -> str:
+    """Return the folder that has the benchmark's module."""
+    [module] = (ROOT / "bench").glob(f"*/{benchmark}.py")
+    return module.parent.name
+
+
+def _all_results(results: Mapping[str, Sequence[Row]]) -> str:
+    tables = []
+    for name, rows in results.items():
+        if measured := [row for row in rows if not row.label.startswith(sizing.PREFIX)]:
+            tables.append(f"## [{name}]({system_of(name)}/{name}.py)\n\n{markdown(measured)}\n")
+
+    introduction = "These figures come from the same run as the [benchmarks](../docs/benchmarks.md) in the manual.\n"
+    return "\n".join(["# Results and goals\n", introduction, *tables])

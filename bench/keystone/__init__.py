@@ -1,0 +1,1 @@
+"""Benchmarks of identity backends, and of Keystone's commands."""

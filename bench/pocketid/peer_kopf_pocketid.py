@@ -1,0 +1,185 @@
+"""The baseline: a small kopf operator that makes the same calls as Moorage and no unnecessary reads.
+
+It adds kopf's finalizer (by having a deletion handler), creates the client and its secret over HTTP, reads the client
+back, writes the credentials Secret, patches the status once with the same fields and emits two Events. It does less
+work than Moorage: it assumes that the name is free and lists nothing. After an edit, it updates the client, the Secret
+and the status, and emits one Event.
+
+    BENCH_POCKETID=http://... BENCH_API_KEY=... kopf run --namespace NAMESPACE bench/pocketid/peer_kopf_pocketid.py
+"""
+
+from __future__ import annotations
+
+import base64
+import logging
+import os
+import ssl
+import tempfile
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import kopf
+import yaml
+
+GROUP, VERSION, PLURAL = "pocketid.internal", "v1alpha1", "pocketidoidcclients"
+shared: dict[str, Any] = {}
+
+
+@kopf.on.startup()
+async def start(settings: kopf.OperatorSettings, **_: Any) -> None:
+    """Turn off work that Moorage does not do either: progress annotations and log lines posted as Events."""
+    settings.persistence.finalizer = "moorage.internal/bench-peer"
+    settings.persistence.progress_storage = kopf.AnnotationsProgressStorage()
+    settings.posting.loggers = False
+    settings.queueing.worker_limit, settings.queueing.idle_timeout = 64, 0.2
+    settings.posting.worker_limit, settings.posting.idle_timeout = 16, 0.2
+    logging.getLogger("kopf.objects").setLevel(logging.WARNING)
+    headers = {"X-API-Key": os.environ["BENCH_API_KEY"]}
+    shared["pocketid"] = aiohttp.ClientSession(os.environ["BENCH_POCKETID"].rstrip("/") + "/", headers=headers)
+    shared["kubernetes"] = _kubernetes(Path(os.environ["KUBECONFIG"]))
+    Path(os.environ["BENCH_READY"]).write_text("{}")  # noqa: ASYNC240  once, before any work
+
+
+def _kubernetes(path: Path) -> aiohttp.ClientSession:
+    """Open a session for writing Secrets, because kopf does not expose its own."""
+    config: dict[str, Any] = yaml.safe_load(path.read_text())
+    cluster, user = config["clusters"][0]["cluster"], config["users"][0]["user"]
+    url = cluster["server"].rstrip("/") + "/"
+    if "token" in user:  # the benchmark's own kube-apiserver, whose certificate is self-signed
+        headers = {"Authorization": f"Bearer {user['token']}"}
+        return aiohttp.ClientSession(url, headers=headers, connector=aiohttp.TCPConnector(ssl=False))
+    authority = base64.b64decode(cluster["certificate-authority-data"]).decode()
+    context = ssl.create_default_context(cadata=authority)
+    with tempfile.NamedTemporaryFile() as pair:
+        pair.write(base64.b64decode(user["client-certificate-data"]) + base64.b64decode(user["client-key-data"]))
+        pair.flush()
+        context.load_cert_chain(pair.name)
+    return aiohttp.ClientSession(url, connector=aiohttp.TCPConnector(ssl=context))
+
+
+@kopf.on.cleanup()
+async def stop(**_: Any) -> None:
+    """Close the sessions."""
+    for name in ("pocketid", "kubernetes"):
+        await shared[name].close()
+
+
+def _desired_client(meta: Any, spec: Any) -> dict[str, Any]:
+    return {
+        "name": meta["name"],
+        "callbackURLs": list(spec["callbackUrls"]),
+        "logoutCallbackURLs": [],
+        "isPublic": False,
+        "pkceEnabled": False,
+        "requiresReauthentication": False,
+        "credentials": {"federatedIdentities": []},
+        "isGroupRestricted": False,
+    }
+
+
+@kopf.on.update(GROUP, VERSION, PLURAL)
+async def update(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
+    """Update the client, its Secret and the status."""
+    client = await _request("PUT", f"api/oidc/clients/{body['status']['clientID']}", _desired_client(meta, spec))
+    data = {"callback_urls": base64.b64encode(str(list(spec["callbackUrls"])).encode()).decode()}
+    path = f"api/v1/namespaces/{meta['namespace']}/secrets/{meta['name']}-oidc-credentials"
+    headers = {"Content-Type": "application/merge-patch+json"}
+    async with shared["kubernetes"].patch(path, json={"data": data}, headers=headers) as response:
+        response.raise_for_status()
+        await response.json()
+    _report(meta, patch, client)
+    kopf.event(body, type="Normal", reason="ClientUpdated", message=f"updated client {client['name']!r}")
+
+
+@kopf.on.create(GROUP, VERSION, PLURAL)
+async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
+    """Create the client and its secret, store them in a Secret and update the status."""
+    created = await _request("POST", "api/oidc/clients", _desired_client(meta, spec))
+    secret = await _request("POST", f"api/oidc/clients/{created['id']}/secrets", {})
+    await _store_secret(meta, spec, created["id"], secret)
+    client = await _request("GET", f"api/oidc/clients/{created['id']}")
+    _report(meta, patch, client)
+    for reason, message in (
+        ("ClientCreated", f"created client {client['name']!r} (id {client['id']})"),
+        ("SecretCreated", "stored a new client secret (initial)"),
+    ):
+        kopf.event(body, type="Normal", reason=reason, message=message)
+
+
+def _instance(meta: Any) -> dict[str, str]:
+    return {"namespace": meta["namespace"], "name": "pocketid", "url": os.environ["BENCH_POCKETID"]}
+
+
+async def _request(method: str, path: str, body: Any = None) -> Any:
+    async with shared["pocketid"].request(method, path, json=body) as response:
+        response.raise_for_status()
+        return await response.json()
+
+
+async def _store_secret(meta: Any, spec: Any, id: str, secret: Any) -> None:
+    url = os.environ["BENCH_POCKETID"]
+    data = {
+        "client_id": id,
+        "client_secret": secret["secret"],
+        "issuer_url": url,
+        "callback_urls": str(list(spec["callbackUrls"])),
+        "authorization_url": f"{url}/authorize",
+        "token_url": f"{url}/api/oidc/token",
+        "userinfo_url": f"{url}/api/oidc/userinfo",
+        "jwks_url": f"{url}/.well-known/jwks.json",
+    }
+    owner = {
+        "apiVersion": f"{GROUP}/{VERSION}",
+        "kind": "PocketIDOIDCClient",
+        "name": meta["name"],
+        "uid": meta["uid"],
+        "controller": True,
+        "blockOwnerDeletion": True,
+    }
+    manifest = {
+        "metadata": {
+            "name": f"{meta['name']}-oidc-credentials",
+            "ownerReferences": [owner],
+            "labels": {"managed-by": "bench-peer"},
+        },
+        "data": {name: base64.b64encode(text.encode()).decode() for name, text in data.items()},
+    }
+    path = f"api/v1/namespaces/{meta['namespace']}/secrets"
+    async with shared["kubernetes"].post(path, json=manifest) as response:
+        response.raise_for_status()
+        await response.json()
+
+
+def _report(meta: Any, patch: kopf.Patch, client: Any) -> None:
+    now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    patch.status["observedGeneration"] = meta["generation"]
+    patch.status["clientID"], patch.status["name"], patch.status["clientType"] = (
+        client["id"],
+        client["name"],
+        "standard",
+    )
+    patch.status["callbackUrls"] = list(client["callbackURLs"])
+    patch.status["credentials"] = {
+        "secretName": f"{meta['name']}-oidc-credentials",
+        "clientSecretKey": "client_secret",
+        "labels": ["managed-by"],
+    }
+    patch.status["secrets"] = [{"created": now, "active": True, "current": True}]
+    patch.status["lastRotatedAt"], patch.status["instance"] = now, _instance(meta)
+    patch.status["conditions"] = [
+        {
+            "type": "Ready",
+            "status": "True",
+            "reason": "Reconciled",
+            "message": "Pocket-ID has the client as declared",
+            "observedGeneration": meta["generation"],
+            "lastTransitionTime": now,
+        }
+    ]
+
+
+@kopf.on.delete(GROUP, VERSION, PLURAL)
+async def delete(**_: Any) -> None:
+    """Exists so that kopf adds its finalizer. The benchmark deletes nothing."""

@@ -1,0 +1,27 @@
+"""A subprocess that serves the fake Pocket-ID on loopback. Takes {port, ready}."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import signal
+import sys
+from pathlib import Path
+from typing import Any
+
+import uvloop
+from tests.fakes.pocketid import Fake, serving
+
+from bench.harness.subprocesses import write_json
+
+
+async def _serve(spec: dict[str, Any]) -> None:
+    stopped = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
+    async with serving(Fake(), spec["port"]):
+        write_json(Path(spec["ready"]), {})
+        await stopped.wait()
+
+
+if __name__ == "__main__":
+    uvloop.run(_serve(json.loads(sys.argv[1])))

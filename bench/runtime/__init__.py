@@ -1,0 +1,1 @@
+"""Benchmarks of the operator with the controllers of several systems."""
