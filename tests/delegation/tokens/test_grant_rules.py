@@ -256,7 +256,9 @@ NARROWINGS = {
     "a name outside the IDs": (ROLES, "member", ["2"], INVALID_SCOPE),
     "the scope of keystone-rs": (ROLES, "openstack:api", [], ["1", "2"]),
     "a role with the name of that scope": ({**ROLES, "3": "openstack:api"}, "openstack:api", [], ["3"]),
-    **{f"the name {name!r}": ({"1": name}, "", [], INVALID_SCOPE) for name in ("a,admin", " admin", "a\x00b")},
+    "a name with a comma": ({"1": "a,admin"}, "", [], INVALID_SCOPE),
+    "a name with an outer space": ({"1": " admin"}, "", [], INVALID_SCOPE),
+    "a name with a control character": ({"1": "a\x00b"}, "", [], INVALID_SCOPE),
     "leaving out such a name": ({**ROLES, "3": "a,admin"}, "member", [], ["1"]),
 }
 

@@ -2,16 +2,18 @@
 
 import time
 from dataclasses import replace
-from types import SimpleNamespace
+from datetime import timedelta
 
 import pytest
 from tests.delegation.static_keystone import DOMAIN
-from tests.delegation.tokens.world import ALICE, WORKLOAD, access, client, disabled, grant, outcome
+from tests.delegation.tokens.world import WORKLOAD, access, client, disabled, grant, outcome
 
 from moorage.delegation.errors import ApiError, Unavailable
+from moorage.delegation.grants.inheritance import older_grants, source_of_roles
 from moorage.delegation.grants.limits import choose_services, second_hop_warnings
 from moorage.delegation.grants.models import ClientGrantee, UserGrantee
 from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.models import utcnow
 from moorage.delegation.store.opening import LIMITED_GRANTS_RESTORED_AT_KEY, RESTORED_AT_KEY
 from moorage.delegation.tokens.redemption import redeem_as_user
 from moorage.delegation.tokens.request import RedemptionRequest
@@ -166,31 +168,53 @@ async def test_use_is_recorded_every_five_minutes(world, advance):
     assert recorded == [0, 0, 300]
 
 
+IMAGE = ("image",)
+ENDED = {"enabled": False}
+
+
+def to_workload(id, services=IMAGE, *, age=0, grantee=(), **changes):
+    """Its only role is named after it."""
+    fields = {"grantee": WORKLOAD.model_copy(update=dict(grantee)), "created_at": utcnow() - timedelta(seconds=age)}
+    return grant(id=id, roles=[id], services=services, **fields, **changes)
+
+
 OLDER = {
-    "the same subject": ({}, {}, ("image",)),
-    "other claims, which the same token can match": ({}, {"claims": {"ref": "main"}}, ("image",)),
-    "another subject": ({}, {"subject": "other"}, ()),
-    "another issuer": ({}, {"issuer": "https://other.example.test"}, ()),
-    "another workload": ({}, {"name": "other"}, ()),
+    # The workload's grants in the order of their creation, the one whose roles are inherited, and the limit.
+    "none": (list, None, ()),
+    "a working one": (lambda: [to_workload("a")], "a", IMAGE),
+    "an unlimited one before a limited one": (lambda: [to_workload("a", ()), to_workload("b")], "a", IMAGE),
+    "an expired one": (lambda: [to_workload("a", expires_in=0)], "a", IMAGE),
+    "a disabled one": (lambda: [to_workload("a", **ENDED)], "a", IMAGE),
+    "an ended one beside a working one": (lambda: [to_workload("a", expires_in=0), to_workload("b", ())], "b", ()),
+    "several ended ones": (lambda: [to_workload("a", age=1, **ENDED), to_workload("b", (), **ENDED)], "b", IMAGE),
+    "another subject's": (lambda: [to_workload("a", grantee={"subject": "other"})], None, ()),
+    "another issuer's, which has ended": (lambda: [to_workload("a", grantee={"issuer": "other"}, **ENDED)], None, ()),
+    "another workload's, which has ended": (lambda: [to_workload("a", grantee={"name": "other"}, **ENDED)], None, ()),
+    "one with the same claim": (lambda: [to_workload("a", grantee={"claims": {"ref": "main"}})], "a", IMAGE),
+    "one with a further claim": (lambda: [to_workload("a", grantee={"claims": {"job": "x"}})], "a", IMAGE),
+    "one for another branch": (lambda: [to_workload("a", grantee={"claims": {"ref": "test"}})], None, IMAGE),
 }
 
 
-@pytest.mark.parametrize(("older", "grantee", "expected"), OLDER.values(), ids=OLDER)
-async def test_workloads_new_grant_inherits_the_limit(world, older, grantee, expected):
-    await world.save(grant(id="unlimited", grantee=WORKLOAD))
-    await world.save(grant(id="limited", grantee=WORKLOAD, services=("image",), **older))
-    request = SimpleNamespace(services=None, project_id=ALICE.project_id)
+@pytest.mark.parametrize(("existing", "source", "limit"), OLDER.values(), ids=OLDER)
+async def test_workloads_new_grant_inherits_from(world, existing, source, limit):
+    await world.change(*existing())
+    grantee = WORKLOAD.model_copy(update={"claims": {"ref": "main"}})
 
-    assert await choose_services(world.ctx, request, WORKLOAD.model_copy(update=grantee)) == expected
+    older = await older_grants(world.ctx, "project", grantee)
+
+    assert getattr(source_of_roles(older, grantee), "id", None) == source
+    assert await choose_services(world.ctx, None, older) == limit
 
 
-async def test_only_the_request_limits_a_grant_to_a_service(world):
-    def choose(*services):
-        return choose_services(world.ctx, SimpleNamespace(services=services, project_id="project"), grant().grantee)
+async def test_grant_to_a_service_inherits_nothing(world):
+    assert await older_grants(world.ctx, "project", grant().grantee) == []
 
-    assert (await choose(), await choose("image", "compute")) == ((), ("compute", "image"))
+
+async def test_requested_services_replace_the_inherited_ones(world):
+    assert await choose_services(world.ctx, ["network", "compute"], [to_workload("a")]) == ("compute", "network")
     with pytest.raises(ApiError, match=r"^services: "):
-        await choose("unknown")
+        await choose_services(world.ctx, ["unknown"], [])
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,9 @@ from tests.delegation.workloads.harness import Issuer, create_grant, grant, gran
 from tests.delegation.workloads.members import member
 
 from moorage.delegation.audit.reader import details
+from moorage.delegation.grants.lifecycle import disable
 from moorage.delegation.grants.limits import second_hop_warnings
+from moorage.delegation.tokens.signing import verify
 
 EVERYWHERE = {"compute", "image", "network"}
 
@@ -64,6 +66,20 @@ async def test_limit_is_inherited_by_the_same_subject_only(node, cluster, ada):
     assert (await grant(node, ada, cluster.grantee(), roles=[{"name": "reader"}]))["services"] == ["image"]
     assert (await grant(node, ada, cluster.grantee(), services=["network"]))["services"] == ["network"]
     assert "services" not in await grant(node, ada, Issuer(subject="system:serviceaccount:a:b").grantee())
+
+
+@pytest.mark.parametrize("ending", ["expired", "role_lost"])
+async def test_replacement_of_a_dead_grant_keeps_its_limit_and_roles(node, cluster, ada, ending):
+    dead = await grant(node, ada, cluster.grantee(), services=["image"], roles=[{"name": "reader"}])
+    other = await grant(node, ada, Issuer(subject="system:serviceaccount:a:b").grantee())
+    for ended in (dead, other):
+        await disable(node.ctx, await node.ctx.grants.get(ended["id"]), ending)
+
+    await grant(node, ada, cluster.grantee())
+
+    login = await log_in(node, "ada", cluster)
+    claims = await verify(node.ctx, login.headers["X-Subject-Token"])
+    assert (claims.aud, claims.scope) == (["openstack-apis:default:image"], "reader")
 
 
 async def test_limited_grants_are_listed_and_deleted_with_the_others(node, cluster, ada):

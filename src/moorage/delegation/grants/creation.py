@@ -17,11 +17,12 @@ from moorage.delegation.identity.models import Access, Named
 from moorage.delegation.models import utcnow
 from moorage.delegation.roles import expand, without_imitations
 from moorage.delegation.store.base import Transaction
-from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId
+from moorage.delegation.workloads.models import WorkloadGrantee
 from moorage.delegation.workloads.rules import MAX_GRANTS_PER_NAME, build_grantee, within_ceiling
 
 from . import rules
 from .federation import read_federation
+from .inheritance import older_grants, source_of_roles
 from .lifecycle import disable_expired, may_grant_to_workloads
 from .limits import choose_services
 from .models import ClientGrantee, CreatedVia, Grant, GrantCreate, Grantee, Target, UserGrantee
@@ -45,14 +46,16 @@ async def create_grant(
     now = utcnow()
     limits = await _expiry_limits(ctx, caller, grantee, policy, now)
     expires_at = rules.choose_expiry(request.expires_at, limits, now)
-    services = await choose_services(ctx, request, grantee)
+
+    older = await older_grants(ctx, caller.project_id, grantee)
+    services = await choose_services(ctx, request.services, older)
 
     access = await ctx.keystone.access(caller.subject)
     if ctx.config.delegation.actor_labels:
         access = replace(access, roles=without_imitations(access.roles))
 
     if isinstance(grantee, WorkloadGrantee):
-        roles = await _choose_workload_roles(ctx, caller, request, grantee, access)
+        roles = await _choose_workload_roles(ctx, caller, request, source_of_roles(older, grantee), access)
     else:
         roles = rules.choose_roles(request.roles, caller, access, policy.max_role_ids, cap=cap_roles)
 
@@ -122,7 +125,7 @@ async def _find_user(ctx: Context, caller: Caller, user_id: str) -> UserGrantee:
 
 
 async def _choose_workload_roles(
-    ctx: Context, caller: Caller, request: GrantCreate, grantee: WorkloadGrantee, access: Access
+    ctx: Context, caller: Caller, request: GrantCreate, older: Grant | None, access: Access
 ) -> tuple[Named, ...]:
     held = rules.delegable_roles(caller, access)
     if not await may_grant_to_workloads(ctx, caller.subject, held):
@@ -132,24 +135,13 @@ async def _choose_workload_roles(
     if not ceiling:  # choose_roles would take this for the absence of a ceiling
         raise forbidden("roles: a workload may hold none of your roles on the project", "role_above_ceiling")
 
-    # Otherwise a takeover or a key rotation would widen the workload's roles without anyone asking for it.
-    if not request.roles and (older := await _oldest_grant_to(ctx, caller.project_id, grantee)):
+    if older and not request.roles:
         current = expand(older.role_ids, await ctx.keystone.implied_roles.get())
         ceiling = {id: name for id, name in ceiling.items() if id in current}
         if not ceiling:
             raise invalid_request(f"roles: you can grant none of those of the older grant {older.id}; name the roles")
 
     return rules.choose_roles(request.roles, caller, access, ceiling, holder="a workload")
-
-
-async def _oldest_grant_to(ctx: Context, project_id: str, grantee: WorkloadGrantee) -> Grant | None:
-    """Find an enabled grant to the same job or service account, whatever its keys."""
-    identity = grantee.model_dump(exclude={"keys"})
-
-    for grant in await ctx.grants.of_workload(WorkloadId(project_id, grantee.name)):
-        if grant.grantee.model_dump(exclude={"keys"}) == identity and not rules.check_record(grant, time.time()):
-            return grant
-    return None
 
 
 async def _expiry_limits(

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from moorage.delegation.context import Context
 from moorage.delegation.errors import Unavailable
 from moorage.delegation.store.opening import LIMITED_GRANTS_RESTORED_AT_KEY, RESTORED_AT_KEY
 from moorage.delegation.tokens.audience import covers, narrow_audience
-from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId
 
-from .models import Grant, GrantCreate, Grantee
-from .rules import check_record
+from .inheritance import inherited_services
+from .models import Grant
 
 _SECOND_HOPS: Final = {
     "block-storage": {
@@ -33,20 +31,11 @@ _SECOND_HOPS: Final = {
 """The services that an API calls with its caller's token, and when."""
 
 
-async def choose_services(ctx: Context, request: GrantCreate, grantee: Grantee) -> tuple[str, ...]:
+async def choose_services(ctx: Context, requested: Sequence[str] | None, older: Sequence[Grant]) -> tuple[str, ...]:
     """Return the services of a new grant, or nothing if it has no limit."""
-    if request.services:
-        return tuple(narrow_audience(request.services, await ctx.keystone.service_types(), field="services"))
-    if not isinstance(grantee, WorkloadGrantee):
-        return ()
-
-    # Otherwise a takeover or a key rotation would lift the limit. Claims are ignored, since one token can match both.
-    for older in await ctx.grants.of_workload(WorkloadId(request.project_id, grantee.name)):
-        assert isinstance(older.grantee, WorkloadGrantee)
-        is_same_subject = (older.grantee.issuer, older.grantee.subject) == (grantee.issuer, grantee.subject)
-        if older.services and is_same_subject and not check_record(older, time.time()):
-            return older.services
-    return ()
+    if not requested:
+        return inherited_services(older)
+    return tuple(narrow_audience(requested, await ctx.keystone.service_types(), field="services"))
 
 
 def second_hop_warnings(services: Collection[str], catalog: Collection[str]) -> Iterator[str]:

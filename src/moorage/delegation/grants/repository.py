@@ -165,6 +165,14 @@ class GrantRepository:
         grants = [await self.get(id) for id in (*listed.enabled, listed.last_disabled) if id]
         return [grant for grant in grants if grant]
 
+    async def ever_to_workload(self, workload: WorkloadId) -> list[Grant]:
+        """Unlike `of_workload`, this finds every disabled grant too. It reads all workload grants of the project."""
+        prefix = index("workload_project_id", workload.project_id)
+        keys = [entry.key for space in _SPACES async for entry in iterate(self._store, space + prefix)]
+
+        grants = await self.get_many([key.rpartition("/")[2] for key in keys])
+        return [grant for grant in grants if grant.workload == workload]
+
     async def due(self, timeline: Literal["expires", "disabled"], until: datetime) -> AsyncIterator[Grant]:
         for space in _SPACES:
             async for entry in iterate(self._store, f"{space}grant-{timeline}/"):
