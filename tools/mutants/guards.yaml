@@ -51,6 +51,8 @@ moorage/delegation/grants/rules.py:
   tests: [tests/delegation/tokens/test_grant_rules.py]
 moorage/delegation/grants/limits.py:
   tests: [tests/delegation/tokens/test_redemption_rules.py]
+moorage/delegation/grants/inheritance.py:
+  tests: [tests/delegation/tokens/test_redemption_rules.py]
 moorage/delegation/roles.py:
   tests: [tests/delegation/tokens/test_grant_rules.py]
 moorage/delegation/tokens/audience.py:

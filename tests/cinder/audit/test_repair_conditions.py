@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from moorage.cinder.audit.facts import facts_of
+from moorage.cinder.audit.facts import Presence, facts_of, was_interrupted
 from moorage.cinder.audit.images import Image, Storage, Store
 from moorage.cinder.audit.repairs import images as image_repairs
 from moorage.cinder.audit.repairs.moves import cancel_move, delete_leftover
@@ -192,6 +192,10 @@ MOVES = {
     "a deleted copy": (cloud(moving(), image(), image(store=B, name="volume-v.deleted")), [RESET]),
     "someone else's copy": (cloud(moving(), image(), image(store=B, name="volume-v.mine", is_exact=False)), [RESET]),
     "a target record": (cloud(moving(), image(), target(), image("t", B)), ["trash b/volume-t", DISCARD, RESET]),
+    "two target records": (
+        cloud(moving(), image(), target(), target()._replace(id="u")),
+        [DISCARD, ("v", {"os-migrate_volume_completion": {"new_volume": "u", "error": True}}), RESET],
+    ),
     "a target record without an image": (cloud(moving(), image(), target()), [DISCARD, RESET]),
     "a target record on an export": (cloud(moving(), image(), target("nfs"), image("t", EXPORT)), [DISCARD, RESET]),
     "a target whose storage was not listed": (cloud(moving(), image(), target(), unlisted="cinder@b"), ADVICE),
@@ -212,11 +216,15 @@ def test_cancellation_of_a_move(given, expected):
 
 @pytest.mark.parametrize("status", ["available", "retyping"])
 def test_only_a_retype_warns_of_its_reserved_quota(status):
-    assert ("quota" in cancel_move(*cloud(moving(status), image())).advice) == (status == "retyping")
+    advice = cancel_move(*cloud(moving(status), image())).advice
+
+    assert image().place in advice
+    assert ("quota" in advice) == (status == "retyping")
 
 
 def test_unchecked_storage_is_the_first_obstacle_named():
     assert "--compare-storage" in cancel_move(*cloud(moving(is_attached=True), asked=False)).advice
+    assert delete_leftover(*cloud(target(), asked=False)).advice.startswith("Do not delete")
 
 
 OWNER = (volume("available"), image())
@@ -349,3 +357,55 @@ def test_uncertain_operation_names_the_command_that_assumes_its_end():
     advice = repair_volume(*cloud(volume("deleting"), image(), restarted="")).advice
 
     assert "`moorage cinder explain-volume v --compare-storage --assume-stopped`" in advice
+
+
+PRESENCE = {
+    "its image": (cloud(AVAILABLE, image()), Presence.PRESENT),
+    "only a copy elsewhere": (cloud(AVAILABLE, COPY), Presence.MISSING),
+    "a backend that is down": (cloud(AVAILABLE, unlisted="cinder@a"), Presence.NOT_LISTED),
+    "a driver without a listing": (cloud(AVAILABLE, **UNSUPPORTED), Presence.UNSUPPORTED),
+    "a change during the listing": (cloud(AVAILABLE, image(), changed=["v"]), Presence.CHANGING),
+    "a change before the listing": ((cloud(AVAILABLE, image())[0], volume("extending")), Presence.CHANGING),
+}
+
+
+@pytest.mark.parametrize(("given", "expected"), PRESENCE.values(), ids=PRESENCE)
+def test_presence_of_a_volume_with(given, expected):
+    assert facts_of(*given).presence is expected
+
+
+@pytest.mark.parametrize(
+    ("status", "starts", "expected"),
+    [
+        ("extending", [1], True),
+        ("extending", [0], False),
+        ("extending", [1, -1], False),
+        ("extending", [], False),
+        ("backing-up", [1], False),
+    ],
+)
+def test_operation_was_interrupted_only_if_every_service_that_could_run_it_has_restarted(status, starts, expected):
+    """`starts` are in seconds after the operation began."""
+    stuck = volume(status)
+    times = (stuck.updated_at + timedelta(seconds=start) for start in starts)
+    services = [Service("cinder-volume", "cinder@a", True, started_at=time) for time in times]
+
+    assert was_interrupted(Snapshot(NOW, services=services), stuck) is expected
+
+
+STORES = {
+    "two pools": (A, B, False),
+    "a pool and an export": (A, EXPORT, False),
+    "two exports, which may be two addresses of one": (EXPORT, EXPORT._replace(backends=("cinder@other",)), True),
+    "a pool and one in an unknown cluster": (B, UNLOCATED, True),
+    "a pool and a backend that was not listed": (A, None, True),
+}
+
+
+@pytest.mark.parametrize(("first", "second", "expected"), STORES.values(), ids=STORES)
+def test_records_with_one_image_name_may_share_the_image_on(first, second, expected):
+    records = [volume("available", "v", "x"), volume("available", "w", "y", name_id="v")]
+    stores = {backend: store for backend, store in (("cinder@x", first), ("cinder@y", second)) if store}
+    snapshot = Snapshot(NOW, storage=Storage({item.id: item for item in records}, (), stores, (), []))
+
+    assert [bool(facts_of(snapshot, item).sharing_image) for item in records] == [expected, expected]

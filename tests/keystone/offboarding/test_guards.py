@@ -46,6 +46,8 @@ class Api:
         if collection == "users":
             self.read_users.append(id)
             return {"user": self.users[id]}
+
+        assert collection in ("domains", "projects")
         return {collection[:-1]: {"enabled": False} if id == "closed" else {}}
 
     def read_list(self, path, collection, query):
@@ -207,3 +209,17 @@ def test_bootstrap_assigns_its_roles_directly_to_a_local_user(account, expected)
     found = read_account(api, account["id"])
 
     assert has_bootstrap_roles(found, read_roles(Reader(api), found)) is expected
+
+
+@pytest.mark.parametrize(
+    ("path", "words"),
+    [
+        ("/roles", "the roles "),
+        ("/groups/admins/users", "the administrators "),
+        ("/role_inferences", "the implied roles "),
+    ],
+)
+def test_refusal_names_the_list_that_could_not_be_read(path, words):
+    api = Api(user("leaver", ADMIN), groups={"admins": [ADMIN]}, unreadable=[path])
+
+    assert f"may be the last administrator, because {words}" in why_refused(api)

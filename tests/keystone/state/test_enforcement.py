@@ -1,5 +1,6 @@
 """Each change of an approved plan allows one write, and nothing else is sent. test_approval.py runs whole commands."""
 
+import json
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from types import SimpleNamespace
@@ -13,6 +14,7 @@ from moorage.app.state import writing as writing_module
 from moorage.app.state.approval import Approval
 from moorage.app.state.writing import Writing
 from moorage.core.meta import Key
+from moorage.http.client import Call
 
 CORP, OTHER = Key("cloud", "corp"), Key("cloud", "other")
 REAL_ID, MAPPED_ID = "1" * 32, "2" * 64
@@ -179,7 +181,8 @@ class Apply:
         @asynccontextmanager
         async def runner(*_):
             async def converge(_declared):
-                script(writing)
+                if sending := script(writing):
+                    await sending
 
             current = SimpleNamespace(served=SimpleNamespace(key=CORP), domain_name="corp")
             yield SimpleNamespace(converge=converge, events=[], current=current)
@@ -205,6 +208,13 @@ async def test_progress_is_saved_before_a_planned_write(apply):
 
     assert await apply.run([request(*DISABLE), request(*grant(directory_group_id(OPS)))], script) == []
     assert apply.log == [*SENT, "save", "forget reads", (*grant(MAPPED_ID)[:2], None)]
+
+
+async def test_controllers_request_needs_the_plan_too(apply):
+    call = Call("PATCH", DISABLE[1], [("X-Auth-Token", "token")], json.dumps(DISABLE[2]).encode())
+
+    assert len(await apply.run([], lambda writing: writing.send("", call, 1))) == 1
+    assert apply.log == []
 
 
 async def test_repeated_write_stops_the_run_and_is_shown(apply):

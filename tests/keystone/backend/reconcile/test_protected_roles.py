@@ -8,6 +8,7 @@ from moorage.keystone.types.backend import AppliedGrant
 from moorage.openstack.identity.access import Access, grant_in
 from moorage.openstack.identity.client import NotFound
 from moorage.openstack.identity.directory import Directory
+from moorage.openstack.identity.errors import IncompleteList
 
 SYSTEM = {"system": {"all": True}}
 LAB = {"project": {"id": "lab"}}
@@ -33,7 +34,7 @@ OBJECTS = {
 
 
 class Identity:
-    """A Keystone with OBJECTS. Its directory is down, and Moorage's token has this scope."""
+    """A Keystone with OBJECTS. Its directory is down, it truncates the list of roles, and Moorage's token has this scope."""
 
     def __init__(self, scope=OWN, federated_groups=()):
         self.access, self.directory = Access(self), Directory(self)
@@ -56,7 +57,10 @@ class Identity:
 
     async def pages(self, path, collection, query):
         if path == "/roles":
-            return [OBJECTS[f"/roles/{id}"]["role"] for id in ("admin", "member")]
+            self.requests.append(path)
+            if "name" not in query:
+                raise IncompleteList(path, "truncated")
+            return [item["role"] for item in OBJECTS.values() if item.get("role", {}).get("name") == query["name"]]
         return (await self.call("GET", path))[collection]
 
 
@@ -165,9 +169,12 @@ async def test_moorages_own_role_replaces_a_projects_administrator_but_not_the_s
 
 
 async def test_ordinary_removals_need_few_requests():
-    idle, busy = Identity(), Identity()
+    idle, own, busy = Identity(), Identity(SYSTEM), Identity()
 
     await protected([], identity=idle)
+    await protected([group("operators")], identity=own)
     await protected([group("old"), group("older")], [group("staff"), user("person")], busy)
 
-    assert (idle.requests, busy.requests) == ([], ["own token", "/roles/admin", "/users/person"])
+    assert idle.requests == []
+    assert own.requests == ["own token", "/users/moorage/groups"]
+    assert busy.requests == ["own token", "/roles/admin", "/users/person"]
