@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from tests.real.environments import run
+from tests.real.environments import ROOT, run
 from tests.real.ports import free_port, holds
 from tests.real.process import Command, running
 
@@ -26,6 +26,7 @@ swift_dir = {folder}
 devices = {folder}/devices
 mount_check = false
 disable_fallocate = true
+log_name = swift-of-this-site
 log_udp_host = 127.0.0.1
 log_udp_port = {log_port}
 """
@@ -56,9 +57,14 @@ use = egg:swift#dlo
 use = egg:swift#keystoneauth
 operator_roles = member
 [filter:authtoken]
-paste.filter_factory = keystonemiddleware.auth_token:filter_factory
 delay_auth_decision = true
 """
+STOCK_FILTER = {"paste.filter_factory": "keystonemiddleware.auth_token:filter_factory"}
+ENVIRONMENT = {
+    "PATH": os.defpath,
+    "PYTHONPATH": str(ROOT / "packages/moorage-auth/src"),
+    "PYTHONDONTWRITEBYTECODE": "1",
+}
 
 
 def _build_ring(builder: Path, port: int) -> None:
@@ -72,7 +78,7 @@ def swift(folder: Path, authtoken: Mapping[str, object]) -> Iterator[str]:
     assert shutil.which("swift-proxy-server"), f"Swift is not installed; Debian packages {PACKAGES}"
     (folder / "devices/disk").mkdir(parents=True)
     ports = {name: free_port() for name in (*RINGS, "proxy")}
-    options = "".join(f"{name} = {value}\n" for name, value in authtoken.items())
+    options = "".join(f"{name} = {value}\n" for name, value in {**STOCK_FILTER, **authtoken}.items())
     with ExitStack() as stack:
         # Swift always logs to syslog as well as to the console.
         syslog = stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
@@ -84,7 +90,7 @@ def swift(folder: Path, authtoken: Mapping[str, object]) -> Iterator[str]:
             conf.write_text(common + (STORAGE.format(name=name) if name in RINGS else PROXY + options))
             if name in RINGS:
                 _build_ring(folder / f"{name}.builder", port)
-            command = Command(name, [f"swift-{name}-server", str(conf), "--verbose"], folder, {"PATH": os.defpath})
+            command = Command(name, [f"swift-{name}-server", str(conf), "--verbose"], folder, ENVIRONMENT)
             started.append((stack.enter_context(running(command)), port))
         for process, port in started:
             process.wait_until(lambda pid=process.pid, port=port: holds(pid, port), limit=120)

@@ -69,7 +69,7 @@ moorage/delegation/tokens/chains.py:
   tests: [tests/delegation/tokens/test_validation_rules.py]
 moorage/delegation/api/facade.py:
   tests: [tests/delegation/tokens/test_facade_rules.py]
-  functions: [validate_token, _expiry_window]
+  functions: [validate_token, _receiving_service, _expiry_window]
 
 # Validation in the filter
 moorage_auth/middleware/claims.py:

@@ -462,6 +462,15 @@ def test_log_names_the_actor_without_the_token_or_the_query(build, actor_lines):
     assert actor_lines() == [who | what]
 
 
+def test_line_goes_to_swifts_own_log_with_its_transaction_id(build, caplog):
+    caplog.set_level("INFO", "proxy-server")
+
+    build()(forge(WORKLOAD), environ={"swift.trans_id": "tx1"})
+
+    [line] = (record.getMessage() for record in caplog.records if record.name == "proxy-server")
+    assert {"actor=project/csi", "request=tx1"} <= set(line.split())
+
+
 def test_request_that_raises_is_logged(build, actor_lines):
     def application(environ, _start_response):
         environ["openstack.request_id"] = "req-2"

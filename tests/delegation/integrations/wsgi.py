@@ -16,8 +16,8 @@ def protect(filter_factory, application=echo, **options):
     # The middleware has no way to close its pooled connections, which would outlive the server under test.
     app._session.additional_headers["Connection"] = "close"
 
-    def call(token=None, headers=(), path="/"):
+    def call(token=None, headers=(), path="/", environ=None):
         sent = {"X-Auth-Token": token, "Authorization": f"Bearer {token}"} if token else {}
-        return webob.Request.blank(path, headers=sent | dict(headers)).get_response(app)
+        return webob.Request.blank(path, environ, headers=sent | dict(headers)).get_response(app)
 
     return call

@@ -37,12 +37,20 @@ async def test_token_is_shown_to_services_and_to_its_user(world, validate):
     assert found == {"system": 200, "alice": 200, HOLDER: 200, "mallory": 403}
 
 
-async def test_limited_token_is_valid_only_at_its_services(world, validate):
+@pytest.mark.parametrize("caller", ["system", "alice", HOLDER])
+async def test_limited_token_is_valid_only_at_its_services_whoever_asks(world, validate, caller):
+    """Ceph's object gateway validates a token with the token itself."""
     await world.save(grant(services=("image",)))
     token = (await world.redeem()).text
 
-    assert [await validate(token, prefix=prefix) for prefix in (IMAGE, COMPUTE, ANY_SERVICE)] == [200, 404, 404]
-    assert await validate(token, HOLDER, ANY_SERVICE) == 200
+    assert [await validate(token, caller, prefix) for prefix in (IMAGE, COMPUTE)] == [200, 404]
+
+
+async def test_limited_token_is_shown_only_to_its_holder_where_no_service_is_named(world, validate):
+    await world.save(grant(services=("image",)))
+    token = (await world.redeem()).text
+
+    assert [await validate(token, caller, ANY_SERVICE) for caller in ("system", HOLDER)] == [404, 200]
 
 
 async def test_invalid_token_is_not_found(world, validate):

@@ -52,13 +52,11 @@ async def validate_token(ctx: Context, request: web.Request) -> web.Response:
             _point_identity_here(request, response)
         return response
 
-    # A token's holder may always look it up, whatever its audience: clients get their catalog this way.
     caller = None if bearer_token(request) == subject else await user(ctx, request)
-    service_types = [request.match_info["service_type"]] if "service_type" in request.match_info else []
     window = await _expiry_window(ctx, request, caller)
 
     try:
-        claims = await validate(ctx, subject, service_types if caller else None, expiry_window=window)
+        claims = await validate(ctx, subject, _receiving_service(request, caller), expiry_window=window)
     except InvalidToken as error:
         _log.info("validation_refused", reason=str(error))
         raise not_found("token") from None  # the middleware takes 401 to mean that its own token is invalid
@@ -66,6 +64,16 @@ async def validate_token(ctx: Context, request: web.Request) -> web.Response:
     if caller:
         await ctx.policy.enforce("token:validate", caller, {"user_id": claims.sub})
     return json_response(await token_body(ctx, request, claims), headers={"X-Subject-Token": subject})
+
+
+def _receiving_service(request: web.Request, caller: Caller | None) -> list[str] | None:
+    """Return the types that the token's audience must cover, or None if any audience will do."""
+    # This holds for the token's holder too, because Ceph's object gateway validates a token with the token itself.
+    if service_type := request.match_info.get("service_type"):
+        return [service_type]
+
+    # At plain /v3, a holder may look up any token: clients get their catalog this way.
+    return [] if caller else None
 
 
 async def _expiry_window(ctx: Context, request: web.Request, caller: Caller | None) -> int:

@@ -12,6 +12,8 @@ from moorage_auth.transport import Json
 
 # oslo.log sets keystonemiddleware's loggers to WARN.
 LOG = logging.getLogger("moorage_auth.actor")
+# Swift gives a handler only to its own loggers. The proxy's has this name, whatever its `log_name`.
+SWIFT_LOG = logging.getLogger("proxy-server")
 VALID_TOKEN = "moorage_auth.delegated_token"  # noqa: S105  a key of the WSGI environment, which no client can set
 
 _LINE = "actor=%s grant=%s user=%s token_id=%s request=%s method=%s path=%s status=%s"
@@ -26,7 +28,9 @@ class ActorLog:
 
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Any:
         token: Json | None = environ.pop(VALID_TOKEN, None)
-        if token is None or not LOG.isEnabledFor(logging.INFO):
+        transaction_id = environ.get("swift.trans_id")
+        logger = SWIFT_LOG if transaction_id else LOG
+        if token is None or not logger.isEnabledFor(logging.INFO):
             return self._app(environ, start_response)
 
         # Read these now, because routers rewrite the path. The query is left out, since it can hold secrets.
@@ -38,8 +42,8 @@ class ActorLog:
         def log(status: str, request_id: str | None = None) -> None:
             nonlocal is_logged
             if not is_logged:
-                values = (*who, request_id or environ.get("openstack.request_id"), method)
-                LOG.info(_LINE, *map(_quoted, values), _quoted(path, "latin-1"), _quoted(status))
+                values = (*who, request_id or environ.get("openstack.request_id") or transaction_id, method)
+                logger.info(_LINE, *map(_quoted, values), _quoted(path, "latin-1"), _quoted(status))
             is_logged = True
 
         def log_and_start(status: str, headers: list[tuple[str, str]], *error: Any, **options: Any) -> Any:
