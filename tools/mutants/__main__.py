@@ -41,19 +41,21 @@ def check(module: str, guard: dict, workers: int) -> Score:
     lines = [f"{module}: {score}"]
     lines += [f"  survived: {change}" for change in score.survivors]
     lines += [f"  recorded as equivalent, but did not survive: {change}" for change in score.stale]
+    if score.survivors:
+        lines.append(f"  add a row to {guard['tests'][0]}, as 'Test the guards' in CONTRIBUTING.md describes")
     print("\n".join(lines), flush=True)
     return score
 
 
 def main() -> int:
     guards = yaml.safe_load(GUARDS.read_text())
-    parser = argparse.ArgumentParser(prog="make mutants", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make mutants", usage="%(prog)s [MODULE=PATH]", description=__doc__)
     parser.add_argument("paths", nargs="*", help="modules or folders, such as core/gate.py; default: all")
     paths = [path.rpartition("src/")[2] for path in parser.parse_args().paths]
 
     for path in paths:
         if not any(path in module for module in guards):
-            parser.error(f"{path} is not in {GUARDS.name}; add it with its nearest tests")
+            parser.error(f"no module in tools/mutants/{GUARDS.name} matches {path}; correct the path, or add the module")
 
     modules = [module for module in guards if not paths or any(path in module for path in paths)]
     cores = len(os.sched_getaffinity(0))
