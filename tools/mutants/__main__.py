@@ -55,7 +55,9 @@ def main() -> int:
 
     for path in paths:
         if not any(path in module for module in guards):
-            parser.error(f"no module in tools/mutants/{GUARDS.name} matches {path}; correct the path, or add the module")
+            parser.error(
+                f"no module in tools/mutants/{GUARDS.name} matches {path}; correct the path, or add the module"
+            )
 
     modules = [module for module in guards if not paths or any(path in module for path in paths)]
     cores = len(os.sched_getaffinity(0))

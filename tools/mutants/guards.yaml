@@ -13,12 +13,23 @@ moorage/keystone/backend/rollout/provider_comparison.py:
   tests: [tests/keystone/backend/rollout/test_provider_comparison.py]
 moorage/openstack/trial/run.py:
   tests: [tests/openstack/test_trial_decisions.py]
+  equivalent:
+    - reason: The test only narrows a type for mypy. Without a Job, there are no results.
+      mutants:
+        - "Run.refused_at: if self.job is None or results is None or results.declared is not Outcome.CREDENTIAL_REFUSED: -> if results is None or results.declared is not Outcome.CREDENTIAL_REFUSED:"
 
 # Role ownership and protection
 moorage/keystone/backend/reconcile/roles/ownership.py:
   tests: [tests/keystone/backend/reconcile/test_ownership_rules.py]
 moorage/keystone/backend/reconcile/roles/protection.py:
   tests: [tests/keystone/backend/reconcile/test_protected_roles.py]
+  equivalent:
+    - reason: The role stays either way, and only the wording of the reason changes.
+      mutants:
+        - "protected_of: if not is_admin(entry) or grant in protected or (own and grant.scope != SYSTEM): -> if not is_admin(entry) or (own and grant.scope != SYSTEM):"
+    - reason: The value is only a key that tells the two scopes apart.
+      mutants:
+        - "protected_of: access = (grant.role, grant.scope == SYSTEM) -> access = (grant.role, grant.scope != SYSTEM)"
 
 # Plan enforcement
 moorage/app/state/approval.py:
@@ -29,6 +40,10 @@ moorage/app/state/writing.py:
 # Offboarding
 moorage/keystone/offboarding/guards.py:
   tests: [tests/keystone/offboarding/test_guards.py]
+  equivalent:
+    - reason: The caller treats None like False.
+      mutants:
+        - "_has_successor: break -> return"
 moorage/keystone/offboarding/service_accounts.py:
   tests: [tests/keystone/offboarding/test_guards.py]
 
@@ -37,6 +52,10 @@ moorage/cinder/audit/facts.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
 moorage/cinder/audit/repairs/proof.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
+  equivalent:
+    - reason: It changes only the wording of a message.
+      mutants:
+        - "name_images: return join_limited([image.place for image in images], 3) -> return join_limited([image.place for image in images], 4)"
 moorage/cinder/audit/repairs/moves.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
 moorage/cinder/audit/repairs/volumes.py:
@@ -45,6 +64,11 @@ moorage/cinder/audit/repairs/images.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
 moorage/cinder/scripts/size_guards.py:
   tests: [tests/cinder/test_size_guards.py]
+  equivalent:
+    - reason: Resizing an image to its own size changes nothing.
+      mutants:
+        - "ensure_room: if is_rbd(handle) and size_of(handle) < size: -> if is_rbd(handle) and size_of(handle) <= size:"
+        - "grow_only: if size >= stored: -> if size > stored:"
 
 # A grant's rules and limits
 moorage/delegation/grants/rules.py:
@@ -61,15 +85,40 @@ moorage/delegation/tokens/audience.py:
 # Redemption, and validation in the facade
 moorage/delegation/tokens/redemption.py:
   tests: [tests/delegation/tokens/test_redemption_rules.py, tests/delegation/tokens/test_validation_rules.py]
+  equivalent:
+    - reason: The shortcut only saves reading the catalog.
+      mutants:
+        - "resolve_audience: if not requested: -> if not requested and False:"
 moorage/delegation/tokens/signing.py:
   tests: [tests/delegation/tokens/test_redemption_rules.py, tests/delegation/tokens/test_validation_rules.py]
+  equivalent:
+    - reason: The token is refused either way, and only the wording of the reason changes.
+      mutants:
+        - "verify: if keyring is None: -> if keyring is None and False:"
+        - "verify: raise InvalidToken('revoked') -> raise InvalidToken('XXrevokedXX')"
 moorage/delegation/tokens/validation.py:
   tests: [tests/delegation/tokens/test_redemption_rules.py, tests/delegation/tokens/test_validation_rules.py]
+  equivalent:
+    - reason: The test only narrows a type for mypy. Only a client can exchange a token.
+      mutants:
+        - "validate: elif client is None or time.time() >= delegation.auth_time + (client.policy.max_operation_lifetime or 0): -> elif time.time() >= delegation.auth_time + (client.policy.max_operation_lifetime or 0):"
 moorage/delegation/tokens/chains.py:
   tests: [tests/delegation/tokens/test_validation_rules.py]
+  equivalent:
+    - reason: The test only narrows a type for mypy. Enabled access has both.
+      mutants:
+        - "chain_access: owners = [item.domain_id for item in (access.user, access.project) if item] -> owners = [item.domain_id for item in (access.user, access.project)]"
+    - reason: The record is only purged later, when no token needs it any more.
+      mutants:
+        - "_is_revoked: transaction.put(key, keep_until=time.time() + 2 * MAX_TOKEN_LIFETIME) -> transaction.put(key, keep_until=time.time() + 3 * MAX_TOKEN_LIFETIME)"
 moorage/delegation/api/facade.py:
   tests: [tests/delegation/tokens/test_facade_rules.py]
   functions: [validate_token, _receiving_service, _expiry_window]
+  equivalent:
+    - reason: It changes only the wording of a message.
+      mutants:
+        - "validate_token: raise not_found('token') -> raise not_found('XXtokenXX')"
+        - "validate_token: raise not_found('token') from None -> raise not_found('XXtokenXX') from None"
 
 # Validation in the filter
 moorage_auth/middleware/claims.py:
@@ -85,11 +134,23 @@ moorage_auth/middleware/filter.py:
 # The replicated cache
 moorage/openstack/scripts/replicated_cache.py:
   tests: [tests/openstack/test_replicated_cache.py]
+  equivalent:
+    - reason: The avoided servers come last, so the others would be skipped too.
+      mutants:
+        - "ReplicatedBackend._write: continue -> break"
 
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:
   tests: [tests/pocketid/oidcclient/test_secret_rules.py, tests/pocketid/oidcclient/test_secret_steps.py]
+  equivalent:
+    - reason: A function returns None by default.
+      mutants:
+        - "step: case Mode.NONE: return None -> "
 moorage/pocketid/oidcclient/credentials/secrets.py:
   tests: [tests/pocketid/oidcclient/test_secret_rules.py, tests/pocketid/oidcclient/test_secrets.py]
+  equivalent:
+    - reason: Two secrets have no middle copy, just like one.
+      mutants:
+        - "_redundant: last = next((index for index, row in enumerate(living) if row.id == in_use_id), 0) -> last = next((index for index, row in enumerate(living) if row.id == in_use_id), 1)"
 moorage/pocketid/oidcclient/credentials/rotation.py:
   tests: [tests/pocketid/oidcclient/test_rotation.py]

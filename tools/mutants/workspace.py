@@ -76,7 +76,7 @@ def _prepare(folder: Path, module: Path, tests: list[str]) -> None:
         "source_paths": [str(module)],
         "pytest_add_cli_args_test_selection": ["-m=not (e2e or conformance or acceptance or soak)", *tests],
         "pytest_add_cli_args": [*options, *(f"-p{plugin}" for plugin in _PLUGINS)],
-        "do_not_mutate_patterns": [r"(?i)\blog\.(debug|info|warning|error)\("],
+        "do_not_mutate_patterns": [r"(?i)\b_?log\.(debug|info|warning|error)\("],
         "timeout_constant": 5,
         "timeout_multiplier": 4,
         "use_git_change_detection": False,

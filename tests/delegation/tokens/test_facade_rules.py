@@ -3,8 +3,10 @@
 import aiohttp
 import pytest
 import pytest_asyncio
+from aiohttp import web
 from tests.delegation.tokens.world import access, grant
 
+from moorage.delegation.api import facade
 from moorage.delegation.server import serve
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
@@ -51,6 +53,15 @@ async def test_limited_token_is_shown_only_to_its_holder_where_no_service_is_nam
     token = (await world.redeem()).text
 
     assert [await validate(token, caller, ANY_SERVICE) for caller in ("system", HOLDER)] == [404, 200]
+
+
+async def test_keystone_decides_about_its_own_tokens(validate, monkeypatch):
+    async def keystone(_ctx, _request, _path):
+        return web.Response(status=418)
+
+    monkeypatch.setattr(facade, "forward", keystone)
+
+    assert [await validate(subject) for subject in ("fernet", "not a token")] == [418, 404]
 
 
 async def test_invalid_token_is_not_found(world, validate):

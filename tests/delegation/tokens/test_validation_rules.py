@@ -29,6 +29,7 @@ from moorage.delegation.tokens.signing import (
     IssuedToken,
     is_delegated_token,
     issue,
+    verify,
 )
 from moorage.delegation.tokens.validation import authenticate_user
 
@@ -255,6 +256,22 @@ async def test_only_this_issuers_tokens_are_recognized(world, issuer, expected):
 
     assert is_delegated_token(world.ctx, other.text) is expected
     assert await world.roles_of(other) == (ALL if expected else INVALID)
+
+
+async def test_token_may_fill_a_header_and_has_no_null_claim(world, monkeypatch):
+    token = (await world.redeem()).text
+    monkeypatch.setattr("moorage.delegation.tokens.signing.MAX_TOKEN_BYTES", len(token))
+
+    assert len((await world.redeem()).text) == len(token)
+    assert b"null" not in jws.extract_compact(token.encode()).payload
+
+
+async def test_expired_token_cannot_be_exchanged(world, advance):
+    token = await world.redeem()
+    advance(token.claims.exp - time.time())
+
+    with pytest.raises(InvalidToken):
+        await verify(world.ctx, token.text)
 
 
 async def test_revoked_token_is_invalid(world):

@@ -46,11 +46,7 @@ async def validate_token(ctx: Context, request: web.Request) -> web.Response:
         raise not_found("token")
 
     if not is_delegated_token(ctx, subject):
-        response = await forward(ctx, request, "/auth/tokens")
-        # Aodh creates its trusts at the identity endpoint of the user's catalog.
-        if response.status == 200 and request.method == "GET" and trusts.trust_service(ctx, request):
-            _point_identity_here(request, response)
-        return response
+        return await _validate_at_keystone(ctx, request)
 
     caller = None if bearer_token(request) == subject else await user(ctx, request)
     window = await _expiry_window(ctx, request, caller)
@@ -64,6 +60,15 @@ async def validate_token(ctx: Context, request: web.Request) -> web.Response:
     if caller:
         await ctx.policy.enforce("token:validate", caller, {"user_id": claims.sub})
     return json_response(await token_body(ctx, request, claims), headers={"X-Subject-Token": subject})
+
+
+async def _validate_at_keystone(ctx: Context, request: web.Request) -> web.Response:
+    response = await forward(ctx, request, "/auth/tokens")
+
+    # Aodh creates its trusts at the identity endpoint of the user's catalog.
+    if response.status == 200 and request.method == "GET" and trusts.trust_service(ctx, request):
+        _point_identity_here(request, response)
+    return response
 
 
 def _receiving_service(request: web.Request, caller: Caller | None) -> list[str] | None:

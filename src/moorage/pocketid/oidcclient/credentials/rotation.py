@@ -228,7 +228,7 @@ def _interval(rotation: Rotation) -> timedelta | None:
 
 
 def _span(gap: timedelta) -> str:
-    return "".join(_units(int(gap.total_seconds()))) or "0s"
+    return "".join(_units(int(gap.total_seconds())))
 
 
 def _units(seconds: int) -> Iterator[str]:

@@ -190,7 +190,8 @@ def _redundant(rows: ServerSecrets, in_use_id: str, now: datetime) -> list[str]:
     """
     living = [row for row in rows if is_active(row, now)]
     last = next((index for index, row in enumerate(living) if row.id == in_use_id), 0)
-    threes = zip(living[: last + 1], living[1 : last + 1], living[2 : last + 1], strict=False)
+    recorded = living[: last + 1]
+    threes = zip(recorded, recorded[1:], recorded[2:], strict=False)
     alike = [row.id for before, row, after in threes if before.prefix == row.prefix == after.prefix != ""]
     return [*(row.id for row in rows if row not in living), *reversed(alike)]
 
