@@ -169,3 +169,20 @@ async def test_successor_deleted_before_takeover_leaves_no_orphan(tmp_path: Path
             await env.delete(case.kind, name)
             await env.settle("old")
         assert ids(env, case) == []
+
+
+@each_kind
+@pytest.mark.parametrize(
+    "answer", [{"status": 404, "code": "not_found"}, {"status": 200}], ids=["not found", "success"]
+)
+async def test_deletion_waits_while_a_gateway_answers(tmp_path: Path, case: Case, answer: dict[str, Any]) -> None:
+    async with harness(tmp_path, case.controller) as env:
+        await create_terminating(env, case)
+        env.fake.faults.add("status", method="DELETE", times=-1, **answer)
+
+        await env.reconcile_once("old")
+        assert await env.stored(case.kind, "old") is not None
+
+        env.fake.faults.clear()
+        await env.settle("old")
+        assert (await env.stored(case.kind, "old"), ids(env, case)) == (None, [])

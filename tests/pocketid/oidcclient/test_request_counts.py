@@ -179,7 +179,7 @@ async def test_rotation_takes_one_create_and_one_delete(env: Harness) -> None:
         }
 
 
-async def test_deletion_takes_one_request(env: Harness) -> None:
+async def test_deletion_takes_one_request_and_its_readback(env: Harness) -> None:
     await env.create()
     await env.settle()
     env.fake.journal.clear()
@@ -187,5 +187,5 @@ async def test_deletion_takes_one_request(env: Harness) -> None:
     async with env.context() as ctx:
         env.client.calls.clear()
         await reconcile_until_stable(CONTROLLER, ctx, Key(NAMESPACE, "wiki"))
-        assert [line.split()[0] for line in env.fake.journal.lines()] == ["DELETE"]
+        assert [line.split()[0] for line in env.fake.journal.lines()] == ["DELETE", "GET"]
         assert sum(kubernetes_writes(env).values()) <= 2

@@ -7,6 +7,7 @@ from functools import partial
 
 from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
 from moorage.pocketid.lifecycle.client_factory import server_cache
+from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import Delete
 from moorage.pocketid.rest.client import AlreadyExists, Api, NotFound, PocketID
 from moorage.runtime.context import ReconcileContext
@@ -48,7 +49,8 @@ async def _apply_plan(ctx: ReconcileContext, state: ApiState, plan: Plan) -> Api
         case Revoke():
             return await _revoke(state, client, plan)
         case Delete(id):
-            return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_api)
+            remover = Remover(client.delete_api, client.get_api, client.list_apis)
+            return await delete_object(ctx, EXTERNAL_KIND, state, id, remover)
     raise AssertionError(f"no such plan: {plan!r}")
 
 

@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from moorage.core.meta import JsonObject, key_of, with_finalizer
 from moorage.kube.errors import Conflict
 from moorage.pocketid import metrics
-from moorage.pocketid.rest.client import NotFound, PocketIDError
+from moorage.pocketid.rest.client import PocketIDError
 from moorage.pocketid.rest.listings import Identified, Listing
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
@@ -21,6 +21,7 @@ from moorage.schema.kind import Kind
 
 from .client_factory import server_cache
 from .observe import ExternalKind, conflict_message, failure_of, other_owners, ownership_event
+from .removal import Remover
 from .state import ExternalResourceState, PatchStatus, SetFinalizer, TakeOwnership
 
 T = TypeVar("T", bound=Identified)
@@ -101,7 +102,7 @@ def record_update(external: ExternalKind, state: StateT, listing: Listing[T], it
 
 
 async def delete_object(
-    ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str, delete: Callable[[str], Awaitable[None]]
+    ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str, remover: Remover
 ) -> StateT:
     """Delete the object, unless another resource now owns it."""
     async with _ownership_lock(ctx, external, state, id):
@@ -111,9 +112,8 @@ async def delete_object(
             )
             return replace(state, gone=True, events=(*state.events, Event("Normal", "Retained", message)))
         try:
-            await delete(id)
-        except NotFound:
-            return replace(state, gone=True)
+            if not await remover.remove(id):
+                return replace(state, gone=True)
         finally:
             _listing(ctx, external, state).forget(id)
     metrics.record_operation(external.kind.kind, "deleted")

@@ -21,7 +21,7 @@ from moorage.runtime.rules import Unknown
 from . import metrics
 from .credentials.observe import with_secrets
 from .features.observe import with_features
-from .observe_references import with_references
+from .observe_references import credentials_secrets, with_references
 from .registration.authorization import denial_reason, was_replaced
 from .registration.observe import find_client
 from .registration.observe_claims import with_claims
@@ -50,7 +50,9 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     state = with_claims(ctx, state, obj)
     state = replace(state, groups=listing_groups(ctx, state))
 
-    if state.terminating or state.held_back or remote is None or instance is None or not instance.ready:
+    if state.terminating:
+        return replace(state, credentials=credentials_secrets(ctx, client))
+    if state.held_back or remote is None or instance is None or not instance.ready:
         return state
     if client.spec.is_path_traversal or excess(client.spec):
         return state

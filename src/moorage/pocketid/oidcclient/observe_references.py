@@ -30,7 +30,7 @@ async def with_references(ctx: ReconcileContext, state: ClientState) -> ClientSt
     apis, audiences = _apis(ctx, state)
     return replace(
         state,
-        credentials=_credentials_secrets(ctx, client),
+        credentials=credentials_secrets(ctx, client),
         declared=await _declared(ctx, client),
         identities=await _identities(ctx, client),
         apis=apis,
@@ -38,7 +38,7 @@ async def with_references(ctx: ReconcileContext, state: ClientState) -> ClientSt
     )
 
 
-def _credentials_secrets(ctx: ReconcileContext, client: PocketIDOIDCClient) -> CredentialsSecrets:
+def credentials_secrets(ctx: ReconcileContext, client: PocketIDOIDCClient) -> CredentialsSecrets:
     namespace = client.metadata.namespace
     live = ctx.cache.get(SECRETS, Key(namespace, client.secret_name))
     recorded = client.status.credentials

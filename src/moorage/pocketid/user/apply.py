@@ -13,6 +13,7 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
 from moorage.pocketid.lifecycle.client_factory import server_cache
+from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailure
 from moorage.pocketid.rest.client import AlreadyExists, NotFound, PocketID, ServerFailed, User
 from moorage.pocketid.types.user import ApiKey
@@ -85,7 +86,8 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
         case DeleteKey(user, id):
             return await _delete_key(state, client, user, id)
         case Delete(id):
-            return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_user)
+            remover = Remover(client.delete_user, client.get_user, client.list_users)
+            return await delete_object(ctx, EXTERNAL_KIND, state, id, remover)
 
     raise AssertionError(f"no such plan: {plan!r}")
 

@@ -7,6 +7,7 @@ from functools import partial
 
 from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
 from moorage.pocketid.lifecycle.client_factory import server_cache
+from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import Delete
 from moorage.pocketid.rest.client import AlreadyExists, Group, PocketID
 from moorage.runtime.context import ReconcileContext
@@ -45,7 +46,8 @@ async def _apply_plan(ctx: ReconcileContext, state: GroupState, plan: Plan) -> G
             result = await client.update_user_group_users(id, users)
             return record_update(EXTERNAL_KIND, state, groups, result, f"set members of group {state.name!r}")
         case Delete(id):
-            return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_user_group)
+            remover = Remover(client.delete_user_group, client.get_user_group, client.list_user_groups)
+            return await delete_object(ctx, EXTERNAL_KIND, state, id, remover)
     raise AssertionError(f"no such plan: {plan!r}")
 
 

@@ -110,8 +110,13 @@ def _has_lost_owner(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
     id = client.status.client_id
     if owners_of(secret) or not _is_labelled(secret) or recorded is None or id is None:
         return False
-    known = _decoded((secret.get("data") or {}).get(client.spec.credentials.key_names.client_id))
-    return recorded.secret_name == secret["metadata"]["name"] and known == SecretText(id)
+    return recorded.secret_name == secret["metadata"]["name"] and stored_client_id(client, secret) == id
+
+
+def stored_client_id(client: PocketIDOIDCClient, secret: JsonObject | None) -> str:
+    data = (secret or {}).get("data") or {}
+    id = _decoded(data.get(client.spec.credentials.key_names.client_id))
+    return id.reveal() if id else ""
 
 
 def _is_labelled(secret: JsonObject) -> bool:

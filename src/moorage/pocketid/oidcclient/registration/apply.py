@@ -40,7 +40,7 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
 from .authorization import denial_reason
-from .observe import fetch, find_at_instance
+from .observe import client_remover, fetch, find_at_instance
 
 ClientPlan: TypeAlias = (
     FetchClient
@@ -205,12 +205,11 @@ async def _groups(state: ClientState, remote: PocketID, cache: ServerCache, plan
 
 
 async def _delete(state: ClientState, remote: PocketID, cache: ServerCache, plan: DeleteClient) -> ClientState:
-    try:
-        await remote.delete_oidc_client(plan.id)
-    except NotFound:
-        cache.clients.forget(plan.id)
-        return replace(state, gone=True)
+    existed = await client_remover(remote).remove(plan.id)
     cache.clients.forget(plan.id)
+    if not existed:
+        return replace(state, gone=True)
+
     cache.pushed.pop(state.client.metadata.uid, None)
     cache.restricted.pop(state.client.metadata.uid, None)
     metrics.record_operation(KIND.kind, "deleted")
@@ -241,10 +240,9 @@ async def _perform_at_instance(
 
 async def _leave(state: ClientState, remote: PocketID, cache: ServerCache, plan: LeaveInstance) -> ClientState:
     cache.clients.forget(plan.client_id)
-    try:
-        await remote.delete_oidc_client(plan.client_id)
-    except NotFound:
+    if not await client_remover(remote).remove(plan.client_id):
         return state
+
     message = f"deleted client {plan.client_id} at the instance that it no longer belongs to"
     return state.with_events(Event("Normal", "ClientMoved", message))
 

@@ -1,15 +1,18 @@
-"""Find a client in Pocket-ID by recorded ID, declared ID or exact name.
+"""Find a client in Pocket-ID by recorded ID, declared ID, the ID in its credentials Secret or exact name.
 
 A recorded client missing from the shared list is fetched directly before it counts as deleted.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
 from moorage.core.cron import moment
 from moorage.pocketid.lifecycle.client_factory import ServerCache
+from moorage.pocketid.lifecycle.removal import Remover
+from moorage.pocketid.oidcclient.credentials.render import stored_client_id
 from moorage.pocketid.oidcclient.plans import Part
 from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Found, Lookup, Registration
 from moorage.pocketid.rest.client import CIMD, Client, NotFound, PocketID, PocketIDError, RateLimited, nfc
@@ -65,6 +68,10 @@ async def fetch(remote: PocketID, cache: ServerCache, id: str) -> Client:
     return client
 
 
+def client_remover(remote: PocketID) -> Remover:
+    return Remover(remote.delete_oidc_client, remote.get_oidc_client, remote.outline_oidc_clients)
+
+
 async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Lookup:
     listed = await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, state.settings.resync)
     known = state.known_id
@@ -84,7 +91,19 @@ async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Loo
 
     if declared is not None:
         return Absent(lost)
+    if stored := _named_by_secret(state, listed):
+        return Found(stored)
     return await _find_by_name(state, remote, cache, lost=lost)
+
+
+def _named_by_secret(state: ClientState, listed: Mapping[str, Client]) -> Client | None:
+    """Recognize the client after the status was lost. Its namespace can edit the Secret, so this proves nothing."""
+    if state.client.status.client_id or state.client.spec.client_id:
+        return None
+
+    client = listed.get(stored_client_id(state.client, state.credentials.live))
+    is_available = client is not None and client.client_type != CIMD and state.claimed(client.id) is None
+    return client if is_available else None
 
 
 async def find_at_instance(
@@ -100,6 +119,7 @@ async def find_at_instance(
         try:
             client = await fetch(remote, cache, id)
         except NotFound:
+            await client_remover(remote).confirm_absence(id)
             return Absent()
         proven = not needs_proof or is_proven(state, client, home=registration is None or registration.home)
         return Found(client, fresh=True) if proven else Ambiguous((id,))
@@ -112,9 +132,8 @@ async def find_at_instance(
         if state.instance is not None
         else state.key
     )
-    listed = (
-        await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, MAX_AGE_FOR_NAME_LOOKUP)
-    ).values()
+    by_id = await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, MAX_AGE_FOR_NAME_LOOKUP)
+    listed = by_id.values()
 
     derived = derived_id(state.client.metadata.uid, key)
     ours = (item for item in listed if item.id == derived or has_ownership_marker(state, item))
@@ -123,6 +142,9 @@ async def find_at_instance(
         return Found(found) if found.whole else Found(await fetch(remote, cache, found.id), fresh=True)
 
     trusted = state.binding.trusted if registration is None else registration.trusted
+    if trusted and registration is None and (stored := _named_by_secret(state, by_id)):
+        return Found(await fetch(remote, cache, stored.id), fresh=True)
+
     similar = tuple(item.id for item in listed if _matches_spec(state, item)) if trusted else ()
     return Ambiguous(similar) if similar else Absent()
 
