@@ -95,6 +95,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/storage.md
           - delegation/audit-log.md
           - delegation/rotate-secrets.md
+          - delegation/breach.md
   - Operate:
       - guides/not-ready.md
       - guides/operations.md

@@ -10,7 +10,7 @@ from osc_lib.exceptions import CommandError
 from tests.delegation.commands import invoke, run
 from tests.delegation.workloads import harness as workloads
 
-from moorage.core.errors import InputError
+from moorage.core.errors import InputError, RefusedError
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.filterwarnings("ignore:.*[Ii]nflux")]
 REFUSED = (InputError, CommandError)
@@ -32,13 +32,13 @@ def user(cloud):
 
 @pytest.fixture
 def moorage(service, cloud):
-    def moorage(line, user=None):
+    def moorage(line, user=None, output="-o json"):
         env = {"OS_AUTH_TYPE": "v3token", "OS_AUTH_URL": cloud.url, "OS_DELEGATION_ENDPOINT": service.public}
         if user:
             env |= {"OS_TOKEN": user.token, "OS_PROJECT_ID": user.project_id}
         else:
             env |= {"OS_TOKEN": cloud.system_token, "OS_SYSTEM_SCOPE": "all"}
-        return to_thread(invoke, f"{line} -o json", **env)
+        return to_thread(invoke, f"{line} {output}", **env)
 
     return moorage
 
@@ -140,3 +140,22 @@ async def test_other_arguments_take_names(service, cloud, moorage, user):
     await workloads.grant(service, user, workloads.Issuer().grantee())
     await run(service, user, f"delete --workload csi --project {user.name}")
     assert [item["id"] for item in await moorage("grant list", user)] == [grant["id"]]
+
+
+@pytest.mark.parametrize("program", ["moorage", "openstack"])
+async def test_one_command_deletes_the_grants_from_and_to_a_user(service, cloud, user, alice, moorage, program):
+    kept = await service.grant(alice)
+    ended = [await service.grant(user), await service.grant(alice, grantee_user_id=user.id)]
+    line = f"delete --user {user.id} --yes"
+
+    def delete(caller):
+        if program == "moorage":
+            return moorage(f"grant {line}", caller, output="")
+        return run(service, caller, line, None if caller else Token(cloud.url, cloud.system_token, system_scope="all"))
+
+    with pytest.raises((RefusedError, CommandError), match="system scope"):
+        await delete(alice)
+    await delete(None)
+
+    assert [(await service.redeem(ended[0])).status, (await service.redeem(kept)).status] == [400, 200]
+    assert (await service.show(ended[1], token=alice.token)).status == 404

@@ -3,10 +3,10 @@
 from dataclasses import replace
 from types import SimpleNamespace
 
-from tests.delegation.static_keystone import StaticKeystone
+from tests.delegation.static_keystone import DOMAIN, StaticKeystone
 
 from moorage.delegation.errors import Unavailable
-from moorage.delegation.identity.models import Named
+from moorage.delegation.identity.models import Named, User
 
 
 def member(name, project_id="ada"):
@@ -32,6 +32,9 @@ class SharedProjects(StaticKeystone):
         if subject.user_id in self.deleted:
             return replace(access, user=None, roles={})
         return replace(access, roles={role: role for role in self.assigned.get(subject.user_id, self.live)})
+
+    async def user(self, user_id):
+        return User(id=user_id, name=user_id, enabled=True, domain_id=DOMAIN.id)
 
     async def validate(self, token):
         if "@" not in token:

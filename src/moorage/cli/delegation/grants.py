@@ -5,18 +5,41 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from moorage.cli.confirmation import confirm
 from moorage.cli.options import output_option
 from moorage.cli.output import print_warning
+from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 
 from .options import given, names_option, print_record, print_records, seconds, with_cloud
 
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
+
+
+_INCOMPLETE: Final = "you may not see every grant that matches"
+_COMPLETE_IT: Final = "Use credentials with system scope, or name a project that you manage with --project"
+_FILTER_OPTIONS: Final = (
+    click.option("--grantor", "grantor_user_id", help="Only grants from this user: an ID, NAME or NAME@DOMAIN."),
+    click.option("--user", "user_id", help="Only grants from or to this user: an ID, NAME or NAME@DOMAIN."),
+    click.option("--project", "project_id", help="Only grants on this project: an ID, NAME or NAME@DOMAIN."),
+    click.option(
+        "--client", "--service", "grantee_client_id", help="Only grants to the service with this name or client ID."
+    ),
+    click.option("--workload", help="Only grants to this workload: NAME or PROJECT/NAME."),
+    click.option("--issuer", help="Only grants to workloads of this issuer: a listed name or a URL."),
+    click.option("--key-id", help="Only grants to workloads that carry a key with this ID."),
+)
+
+
+def _filter_options(command: Callable[..., None]) -> Callable[..., None]:
+    for option in reversed(_FILTER_OPTIONS):
+        command = option(command)
+    return command
 
 
 def _state(item: JsonObject) -> str:
@@ -38,6 +61,8 @@ def _list_query(cloud: Cloud, filters: JsonObject, received: bool) -> JsonObject
 
     if "grantor_user_id" in query:
         query["grantor_user_id"] = lookup.for_filter(lookup.user, "--grantor", query["grantor_user_id"])
+    if "user_id" in query:
+        query["user_id"] = lookup.for_filter(lookup.user, "--user", query["user_id"])
     if "grantee_client_id" in query:
         query["grantee_client_id"] = lookup.for_filter(lookup.service, "--client", query["grantee_client_id"])
 
@@ -130,12 +155,7 @@ def create(
 
 
 @grant.command("list")
-@click.option("--grantor", "grantor_user_id", help="Only grants from this user: an ID, NAME or NAME@DOMAIN.")
-@click.option("--project", "project_id", help="Only grants on this project: an ID, NAME or NAME@DOMAIN.")
-@click.option(
-    "--client", "--service", "grantee_client_id", help="Only grants to the service with this name or client ID."
-)
-@click.option("--workload", help="Only grants to this workload: NAME or PROJECT/NAME.")
+@_filter_options
 @click.option("--enabled/--disabled", default=None, help="Only grants in this state.")
 @click.option("--received", is_flag=True, help="Grants that other users gave to you.")
 @names_option
@@ -149,11 +169,13 @@ def list_grants(cloud: Cloud, received: bool, names: bool, output: str, **filter
     from moorage.delegation.admin.names import KeystoneNames
 
     query = _list_query(cloud, given(filters), received)
-    grants = cloud.collect("service_grants", "service-grants", query=query)
+    grants, is_complete = cloud.search_grants(query)
     services = cloud.collect("delegatable_services", "delegatable-services") if grants and output != "json" else []
     keystone = KeystoneNames(cloud if names else None, print_warning)
     service_names = {service["client_id"]: service["display_name"] for service in services}
-    if not (grants or received or cloud.is_system_scoped()):
+    if not is_complete and query.keys() - {"enabled"}:
+        print_warning(f"{_INCOMPLETE}. {_COMPLETE_IT}")
+    elif not (grants or is_complete):
         click.echo("note: only credentials with system scope list the grants of other projects and domains", err=True)
 
     limits = {"SERVICES": lambda item: item.get("services", "all")}
@@ -187,13 +209,44 @@ def show(cloud: Cloud, grant_id: str, output: str) -> None:
 
 
 @grant.command()
-@click.argument("grant_id")
+@click.argument("grant_id", required=False)
+@_filter_options
+@click.option("--yes", is_flag=True, help="Revoke what a search finds without asking.")
 @with_cloud
-def delete(cloud: Cloud, grant_id: str) -> None:
-    """Revoke a grant.
+def delete(cloud: Cloud, grant_id: str | None, yes: bool = False, **filters: Any) -> None:
+    """Revoke a grant, or all grants that match the options.
+
+    A search shows its matches and asks first. It is refused unless you can see every grant that could match.
 
     Example:  moorage delegation grant delete GRANT_ID
     """
+    search = given(filters)
+    if bool(search) == (grant_id is not None):
+        raise click.UsageError("Give either GRANT_ID or a search such as --user")
+
+    if grant_id is None:
+        _delete_matches(cloud, _list_query(cloud, search, received=False), is_confirmed=yes)
+    else:
+        _delete_grant(cloud, grant_id)
+
+
+def _delete_matches(cloud: Cloud, query: JsonObject, *, is_confirmed: bool) -> None:
+    grants, is_complete = cloud.search_grants(query)
+    if not is_complete:
+        raise RefusedError(f"nothing was revoked, because {_INCOMPLETE}", _COMPLETE_IT)
+
+    for item in grants:
+        parties = f"from {item['grantor_user_id']} to {_grantee(item['grantee'], {}, str)}"
+        click.echo(f"{item['id']}: {parties} on project {item['target']['project_id']}", err=True)
+    click.echo(f"grants that match: {len(grants)}", err=True)
+
+    if grants and not is_confirmed:
+        confirm("Revoke them?", fix="Pass --yes")
+    for item in grants:
+        _delete_grant(cloud, item["id"])
+
+
+def _delete_grant(cloud: Cloud, grant_id: str) -> None:
     deleted = cloud.request("GET", "service-grants", grant_id)["service_grant"]
     cloud.request("DELETE", "service-grants", grant_id)
     click.echo(f"revoked grant {grant_id}", err=True)

@@ -49,9 +49,6 @@ class Cloud:
     def log_in_as_workload(self, name: str, token: str) -> str:
         return log_in(self._session, self._delegation_url(), self.project_id(), name, token)
 
-    def is_system_scoped(self) -> bool:
-        return bool(self._region.auth.get("system_scope"))
-
     def request(
         self, method: str, *path: str, body: JsonObject | None = None, query: JsonObject | None = None
     ) -> JsonObject:
@@ -63,10 +60,20 @@ class Cloud:
         """Read every page of a list."""
         return list(self._iterate(collection, *path, query=query))
 
+    def search_grants(self, query: JsonObject) -> tuple[list[JsonObject], bool]:
+        """Return the matches, and whether the service says that the user can see all of them."""
+        pages = list(self._pages("service-grants", query=query))
+        grants = [grant for page in pages for grant in page["service_grants"]]
+        return grants, all(page.get("complete") for page in pages)
+
     def _iterate(self, collection: str, *path: str, query: JsonObject | None) -> Iterator[JsonObject]:
+        for page in self._pages(*path, query=query):
+            yield from page[collection]
+
+    def _pages(self, *path: str, query: JsonObject | None) -> Iterator[JsonObject]:
         while True:
             page = self.request("GET", *path, query=query)
-            yield from page[collection]
+            yield page
             if not page["links"]["next"]:
                 return
             query = dict(parse_qsl(urlsplit(page["links"]["next"]).query))

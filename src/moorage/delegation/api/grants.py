@@ -13,7 +13,7 @@ from aiohttp import web
 from moorage.core.meta import JsonObject
 from moorage.delegation.context import Context
 from moorage.delegation.errors import Unavailable, invalid_request
-from moorage.delegation.grants import creation, models, operations
+from moorage.delegation.grants import creation, models, operations, search
 from moorage.delegation.grants.limits import second_hop_warnings
 from moorage.delegation.grants.models import GrantCreateBody, GrantQuery, PausedReason
 from moorage.delegation.workloads.comparison import ComparisonBody, compare
@@ -58,16 +58,18 @@ async def list_grants(ctx: Context, request: web.Request) -> web.Response:
     """List the caller's grants and those that the caller administers. Follow `links.next` even after a short page.
 
     Grants to workloads are listed only with the header `X-Include-Workloads: true`, or a filter that selects them.
+    `complete` is false if the caller may not see every grant that could match.
     """
     query = read_query(request, GrantQuery)
     caller = await user_or_service(ctx, request)
 
     # This is a header because older nodes refuse a query parameter that they do not know.
     include_workloads = request.headers.get("X-Include-Workloads", "").lower() == "true"
-    grants, more = await operations.list_grants(ctx, caller, query, include_workloads=include_workloads)
+    grants, more = await search.list_grants(ctx, caller, query, include_workloads=include_workloads)
 
     views = {view["id"]: view for view in await _views(ctx, request, grants)}
-    return page_response(request, query, "service_grants", views, more)
+    is_complete = await search.is_complete(ctx, caller, query)
+    return page_response(request, query, "service_grants", views, more, complete=is_complete)
 
 
 async def show_grant(ctx: Context, request: web.Request) -> web.Response:

@@ -37,7 +37,12 @@ def error_response(error: ApiError, *, oauth: bool) -> web.Response:
 
 
 def page_response(
-    request: web.Request, query: PageQuery, collection: str, items: Mapping[str, JsonObject], more: str | None
+    request: web.Request,
+    query: PageQuery,
+    collection: str,
+    items: Mapping[str, JsonObject],
+    more: str | None,
+    **members: bool,
 ) -> web.Response:
     """Respond with items, given by ID in scan order. `more` is the marker from which the scan continues."""
     url = request.app[LISTENER].endpoint + request.path
@@ -49,7 +54,8 @@ def page_response(
     back = next(iter(items), None) if query.marker else None
     previous, following = (more, back) if query.page_reverse else (back, more)
     links = {"self": url, "previous": link(previous, reverse=True), "next": link(following, reverse=False)}
-    return json_response({collection: list(items.values())[:: -1 if query.page_reverse else 1], "links": links})
+    listed = list(items.values())[:: -1 if query.page_reverse else 1]
+    return json_response({collection: listed, "links": links, **members})
 
 
 def paginate(request: web.Request, query: PageQuery, collection: str, records: Mapping[str, Record]) -> web.Response:

@@ -11,7 +11,7 @@ from pydantic.json_schema import SkipJsonSchema
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Named, UserOnProject
 from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference, ServiceType
-from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId, WorkloadName, WorkloadRequest
+from moorage.delegation.workloads.models import ExactValue, WorkloadGrantee, WorkloadId, WorkloadName, WorkloadRequest
 
 DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
 LossReason: TypeAlias = Literal["role_lost", "grantor_disabled", "project_disabled"]
@@ -239,6 +239,12 @@ class GrantQuery(PageQuery):
     grantor_user_id: Name | None = None
     project_id: Id | None = None
     grantee_client_id: Id | None = None
+    user_id: Name | None = None
+    """Grants from or to this user."""
+    issuer: ExactValue | None = None
+    """The URL of a workload's issuer, or the name under which it is listed. A final slash does not matter."""
+    key_id: Name | None = None
+    """A key that a workload's grant carries."""
     grantee_type: Literal["client", "user", "workload"] | None = None
     workload: WorkloadName | None = None
     """The name of a workload."""
@@ -252,3 +258,7 @@ class GrantQuery(PageQuery):
     enabled: bool | None = None
     role: Literal["grantee"] | None = None
     """List the grants that other users gave to the caller."""
+
+    @property
+    def selects_workloads(self) -> bool:
+        return self.grantee_type == "workload" or any((self.workload, self.issuer, self.key_id))

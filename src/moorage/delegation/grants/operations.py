@@ -1,18 +1,16 @@
-"""Show, list and delete grants. A grant that the caller may not see looks like one that does not exist."""
+"""Show and delete grants. A grant that the caller may not see looks like one that does not exist."""
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.audit.events import Event
 from moorage.delegation.clients.models import Client
 from moorage.delegation.context import Context
-from moorage.delegation.errors import ApiError, Unavailable, forbidden, not_found
-from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.errors import ApiError, Unavailable, not_found
+from moorage.delegation.identity.caller import Caller
 from moorage.delegation.roles import expand
 from moorage.delegation.store.base import Transaction
 from moorage.delegation.tokens.claims import Claims, GrantContext
@@ -21,13 +19,9 @@ from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId
 from moorage.delegation.workloads.rules import paused_reason, within_ceiling
 
 from .lifecycle import is_orphaned, may_grant_to_workloads
-from .models import Grant, GrantQuery, PausedReason, Status
-from .repository import ALL_GRANTS, index
-from .rules import check_client, check_record, is_within_boundary
-
-_MAX_EXAMINED: Final = 2000
-"""Grants examined per list request. A sparse filter gets a short page and a next link."""
-_INDEXED_FILTERS: Final = ("grantor_user_id", "project_id", "grantee_client_id", "domain_id")
+from .models import Grant, PausedReason
+from .repository import index
+from .rules import check_client, is_within_boundary
 
 
 async def show_grant(ctx: Context, caller: Caller, grant_id: str) -> Grant:
@@ -86,7 +80,7 @@ async def workload_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, P
 
 async def show_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> list[Grant]:
     """Return the visible grants that a login considers, in its order."""
-    grants = [grant for grant in await ctx.grants.of_workload(workload) if await _is_visible(ctx, caller, grant)]
+    grants = [grant for grant in await ctx.grants.of_workload(workload) if await is_visible(ctx, caller, grant)]
     if not grants:
         raise not_found("workload")
     return grants
@@ -95,7 +89,7 @@ async def show_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> l
 async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> None:
     in_project = ctx.grants.each(index("workload_project_id", workload.project_id))
     grants = [grant async for grant in in_project if grant.workload == workload]
-    if not any([await _is_visible(ctx, caller, grant) for grant in grants]):
+    if not any([await is_visible(ctx, caller, grant) for grant in grants]):
         raise not_found("workload")
 
     for grant in grants:
@@ -155,105 +149,13 @@ async def _delete(ctx: Context, caller: Caller, grant: Grant, details: JsonObjec
         await ctx.audit.transact(ctx.store, prepare)
 
 
-async def list_grants(
-    ctx: Context, caller: Caller, query: GrantQuery, *, include_workloads: bool = False
-) -> tuple[list[Grant], str | None]:
-    """Return a page in scan order, and the marker from which to continue if there may be more."""
-    filters = query.model_dump(include={*_INDEXED_FILTERS, "enabled", "grantee_type", "workload"}, exclude_none=True)
-    prefixes = await _listable_indexes(ctx, caller, query, filters)
-
-    # Clients of release 0.3.0 fail on a grantee that they do not know, so a caller must ask for these grants.
-    include_workloads = include_workloads or query.workload is not None or query.grantee_type == "workload"
-
-    found: list[Grant] = []
-    marker = query.marker or ""
-    batch = max(query.limit + 1, 50)
-    for _ in range(0, _MAX_EXAMINED, batch):
-        ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
-        for grant in await _filter_as_displayed(ctx, await ctx.grants.get_many(ids), query):
-            if grant.workload and not include_workloads:
-                continue
-            if filters.items() <= grant.attributes().items() and await _is_visible(ctx, caller, grant):
-                if len(found) == query.limit:
-                    return found, found[-1].id
-                found.append(grant)
-        if len(ids) < batch:
-            return found, None
-        marker = ids[-1]
-    return found, marker
-
-
-async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQuery) -> list[Grant]:
-    """Apply the filters by name and status."""
-    grants = [grant for grant in grants if _matches(grant.grantor_name, query.grantor_name)]
-    grants = [grant for grant in grants if _matches(grant.project_name, query.project_name)]
-
-    if query.grantee_name:
-        clients = filter(None, (await grantee_clients(ctx, grants)).values())
-        ids = {client.client_id for client in clients if _matches(client.policy.display_name, query.grantee_name)}
-        grants = [
-            grant
-            for grant in grants
-            if grant.grantee_client_id in ids or (grant.workload and _matches(grant.workload.name, query.grantee_name))
-        ]
-
-    if query.status:
-        paused = await paused_reasons(ctx, grants)
-        grants = [grant for grant in grants if _status(grant, paused.get(grant.id)) == query.status]
-
-    return grants
-
-
-def _matches(name: str | None, requested: str | None) -> bool:
-    return requested is None or (name or "").casefold() == requested.casefold()
-
-
-def _status(grant: Grant, paused_reason: PausedReason | None) -> Status:
-    if check_record(grant, time.time()):
-        return "disabled"
-    return "paused" if paused_reason else "active"
-
-
-async def _listable_indexes(ctx: Context, caller: Caller, query: GrantQuery, filters: JsonObject) -> list[str]:
-    """Choose the indexes to scan, so that other users' grants are not even read."""
-    if caller.auth_type is AuthType.SVID:
-        raise forbidden("a service cannot list grants; request them by ID")
-    if query.role == "grantee":
-        collections = {"grantee_user_id": caller.user_id}
-    elif await ctx.policy.allows("service_grant:list", caller, {}):
-        return [next((index(name, filters[name]) for name in _INDEXED_FILTERS if name in filters), ALL_GRANTS)]
-    else:
-        collections = {
-            "grantor_user_id": caller.user_id,
-            "project_id": caller.project_id,
-            "domain_id": caller.domain_id,
-        }
-    prefixes = [
-        index(name, value)
-        for name, value in collections.items()
-        if value and await ctx.policy.allows("service_grant:list", caller, {name: value})
-    ]
-
-    workload_grants = {"project_id": caller.project_id, "grantee_type": "workload"}
-    if (
-        caller.project_id
-        and query.role is None
-        and await ctx.policy.allows("service_grant:list", caller, workload_grants)
-    ):
-        prefixes.append(index("workload_project_id", caller.project_id))
-
-    if not prefixes:
-        raise forbidden("policy does not allow service_grant:list")
-    return prefixes
-
-
-async def _is_visible(ctx: Context, caller: Caller, grant: Grant | None) -> bool:
+async def is_visible(ctx: Context, caller: Caller, grant: Grant | None) -> bool:
     # The policy is asked about a missing grant too, so that neither its latency nor its failure reveals which exist.
     allowed = await ctx.policy.allows("service_grant:show", caller, grant.attributes() if grant else {})
     return allowed and grant is not None and is_within_boundary(caller, grant)
 
 
 async def _require_visible(ctx: Context, caller: Caller, grant: Grant | None) -> Grant:
-    if await _is_visible(ctx, caller, grant) and grant is not None:
+    if await is_visible(ctx, caller, grant) and grant is not None:
         return grant
     raise not_found("service grant")

@@ -32,7 +32,7 @@ def build_grantee(request: WorkloadRequest, config: Config) -> WorkloadGrantee:
 
     grantee = WorkloadGrantee(
         name=request.name,
-        issuer=_resolve_issuer(request.issuer, config),
+        issuer=resolve_issuer(request.issuer, config),
         subject=request.subject,
         claims=request.claims,
         keys=request.keys,
@@ -70,7 +70,7 @@ def is_svid_subject(subject: str, config: Config) -> bool:
     return issuer is not None and subject.startswith(f"{issuer}/")
 
 
-def _resolve_issuer(name: str, config: Config) -> str:
+def resolve_issuer(name: str, config: Config) -> str:
     if name == SPIFFE_ISSUER_NAME:
         return svid_issuer(config) or name
     return config.workload_issuer[name].url if name in config.workload_issuer else name

@@ -27,6 +27,13 @@ class Workload(NamedTuple):
         return cls(grant["target"]["project_id"], grantee["name"]) if grantee["type"] == "workload" else None
 
 
+class Search(NamedTuple):
+    """`is_complete` is False if the user may not see every match, or if the service is too old to say."""
+
+    grants: list[Json]
+    is_complete: bool
+
+
 class Client:
     def __init__(self, session: Session, endpoint: str) -> None:
         self.session = session
@@ -47,6 +54,11 @@ class Client:
 
     def grants(self, **filters: str | None) -> Iterator[Json]:
         return self._list("service_grants", "service-grants", filters)
+
+    def search_grants(self, filters: Json) -> Search:
+        pages = list(self._pages("service-grants", filters))
+        grants = [grant for page in pages for grant in page["service_grants"]]
+        return Search(grants, all(page.get("complete") for page in pages))
 
     def grant_page(self, **query: str | None) -> Json:
         """Return one page of grants, with its `links`."""
@@ -89,10 +101,14 @@ class Client:
         return dict(self.session.get(f"{self._base}/{collection}", params=query, headers=headers).json())
 
     def _list(self, member: str, collection: str, filters: Json) -> Iterator[Json]:
+        for page in self._pages(collection, filters):
+            yield from page[member]
+
+    def _pages(self, collection: str, filters: Json) -> Iterator[Json]:
         query = {name: value for name, value in filters.items() if value is not None}
         while True:
             page = self._page(collection, query)
-            yield from page[member]
+            yield page
             if not (link := page["links"].get("next")):
                 return
             # Only the query is followed, so the token is sent to no other host than the one the user chose.

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import argparse
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timezone
-from typing import Any, TextIO
+from typing import Any
 
 from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden, NotFound
 from osc_lib.cli.format_columns import DictColumn, ListColumn
@@ -16,8 +17,9 @@ from osc_lib.exceptions import CommandError
 from moorage_auth.transport import Json
 
 from . import workload_advice
-from .client import Client, Workload
+from .client import Client, Search, Workload
 from .findings import printable
+from .grant_filters import INCOMPLETE, add_filter_options, grant_filters, is_search
 from .lookup import Unresolved, looks_like_id
 from .workload_options import add_workload_options, missing_service_account, workload_grantee
 
@@ -50,27 +52,13 @@ def _find_user(client: Client, text: str | None) -> str | None:
 
 
 @_resolving_names()
-def _grant_filters(client: Client, arguments: argparse.Namespace, stderr: TextIO) -> Json:
-    visible = {"role": "grantee" if arguments.received else None}
-    lookup = client.lookup(visible)
-    filters = visible | {"enabled": arguments.enabled}
+def _search(app: Any, arguments: argparse.Namespace) -> Search:
+    client = _client(app)
+    found = client.search_grants(grant_filters(client, arguments, app.stderr))
 
-    if arguments.service is not None:
-        filters["grantee_client_id"] = lookup.for_filter(lookup.service, "--service", arguments.service)
-    if arguments.grantor is not None:
-        filters["grantor_user_id"] = lookup.for_filter(lookup.user, "--grantor", arguments.grantor)
-    if arguments.domain is not None:
-        filters["domain_id"] = lookup.for_filter(lookup.domain, "--domain", arguments.domain)
-
-    if arguments.workload is not None:
-        current = client.session.get_project_id()
-        filters["project_id"], filters["workload"] = lookup.workload(arguments.workload, arguments.project, current)
-        lookup.check_workload(filters["project_id"], filters["workload"])
-    elif arguments.project is not None:
-        filters["project_id"] = lookup.for_filter(lookup.project, "--project", arguments.project)
-
-    stderr.writelines(f"Warning: {warning}.\n" for warning in lookup.warnings)
-    return filters
+    if not found.grants and arguments.key_id is not None:
+        app.stderr.write("Warning: --key-id: grants to a listed issuer carry no keys. Find those with --issuer.\n")
+    return found
 
 
 def _expiration(text: str) -> str:
@@ -235,15 +223,11 @@ class ListGrants(command.Lister):
 
     def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
         parser = super().get_parser(prog_name)
-        parser.add_argument("--service", metavar="<service>", help="Only grants to this service (display name or ID)")
         parser.add_argument(
             "--workload", metavar="<name>", help="Only grants to this workload of the current project, or of --project"
         )
         parser.add_argument("--project", metavar="<project>", help="Only grants on this project (name or ID)")
-        parser.add_argument("--grantor", metavar="<user>", help="Only grants from this user (name or ID)")
-        parser.add_argument("--domain", metavar="<domain>", help="Only grants from users of this domain (name or ID)")
-        parser.add_argument("--issuer", metavar="<url>", help="Only grants to workloads whose tokens have this iss")
-        parser.add_argument("--key-id", metavar="<kid>", help="Only grants to workloads that carry a key with this ID")
+        add_filter_options(parser)
         parser.add_argument("--received", action="store_true", help="List the grants that other users gave to you")
         state = parser.add_mutually_exclusive_group()
         state.add_argument("--enabled", action="store_const", const="true", help="Only enabled grants")
@@ -254,16 +238,12 @@ class ListGrants(command.Lister):
         return parser
 
     def take_action(self, parsed_args: argparse.Namespace) -> Table:
-        client = _client(self.app)
-        grants = client.grants(**_grant_filters(client, parsed_args, self.app.stderr))
+        found = _search(self.app, parsed_args)
+        if is_search(parsed_args) and not found.is_complete:
+            self.app.stderr.write(f"Warning: {INCOMPLETE}.\n")
 
-        if parsed_args.issuer is not None:
-            grants = (grant for grant in grants if grant["grantee"].get("issuer") == parsed_args.issuer)
-        if parsed_args.key_id is not None:
-            grants = (grant for grant in grants if parsed_args.key_id in _key_ids(grant))
-
-        names = _service_names(client)
-        rows = [_fields(grant, names) | _summary(grant) for grant in grants]
+        names = _service_names(_client(self.app))
+        rows = [_fields(grant, names) | _summary(grant) for grant in found.grants]
         columns = _list_columns(parsed_args, has_limits=any("services" in row for row in rows))
         return _table(columns, ({"services": ListColumn(["all"])} | row for row in rows))
 
@@ -318,7 +298,7 @@ class DeleteGrant(command.Command):
 
     def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
         parser = super().get_parser(prog_name)
-        target = parser.add_mutually_exclusive_group(required=True)
+        target = parser.add_mutually_exclusive_group()
         target.add_argument("grants", metavar="<grant-id>", nargs="*", default=[], help="Grants to delete")
         target.add_argument(
             "--workload",
@@ -326,17 +306,53 @@ class DeleteGrant(command.Command):
             help="Delete all grants of this workload. Those of other current members need the manager or admin role",
         )
         parser.add_argument(
-            "--project", metavar="<project>", help="The workload's project (name or ID; default: the current project)"
+            "--project",
+            metavar="<project>",
+            help="The project of the workload or the search (name or ID; default for a workload: the current project)",
         )
+        add_filter_options(parser)
+        parser.add_argument("--yes", action="store_true", help="Delete what a search finds without asking")
+        self._usage_error = parser.error
         return parser
 
     def take_action(self, parsed_args: argparse.Namespace) -> None:
-        if parsed_args.workload is not None:
+        if is_search(parsed_args):
+            self._delete_matches(parsed_args)
+        elif parsed_args.workload is not None:
             self._delete_workload(parsed_args.workload, parsed_args.project)
         elif parsed_args.project is not None:
             raise CommandError("--project: applies only to a workload. Use --workload, or leave it out.")
-        else:
+        elif parsed_args.grants:
             self._delete_grants(parsed_args.grants)
+        else:
+            self._usage_error("give a <grant-id>, --workload, or a search such as --user")
+
+    def _delete_matches(self, arguments: argparse.Namespace) -> None:
+        if arguments.grants:
+            raise CommandError("<grant-id>: cannot be combined with a search. Give one of them.")
+
+        found = _search(self.app, arguments)
+        if not found.is_complete:
+            raise CommandError(f"Nothing was deleted, because {INCOMPLETE}.")
+
+        names = _service_names(_client(self.app))
+        for row in (_fields(grant, names) for grant in found.grants):
+            line = f"{row['id']}: from {row['grantor_user_id']} to {row['grantee']} on project {row['project_id']}"
+            self.app.stderr.write(f"{printable(line)}\n")
+        self.app.stderr.write(f"Grants that match: {len(found.grants)}\n")
+
+        if found.grants and not arguments.yes:
+            self._confirm()
+        self._delete_grants([grant["id"] for grant in found.grants])
+
+    def _confirm(self) -> None:
+        if not sys.stdin.isatty():
+            raise CommandError("--yes: is required without a terminal, so nothing was deleted.")
+
+        self.app.stderr.write("Delete them? [y/N] ")
+        self.app.stderr.flush()
+        if sys.stdin.readline().strip().lower() not in ("y", "yes"):
+            raise CommandError("Not confirmed, so nothing was deleted.")
 
     def _delete_workload(self, workload: str, project: str | None) -> None:
         client = _client(self.app)
@@ -383,9 +399,8 @@ class DeleteGrant(command.Command):
     def _report_remaining(self, workload: Workload) -> None:
         client = _client(self.app)
         try:
-            grants = client.enabled_grants(workload)
-            in_project = client.session.get_project_id() == workload.project_id
-            sees_all = in_project and "member" in map(str.lower, client.own_roles().values())
+            query = {"project_id": workload.project_id, "workload": workload.name, "enabled": "true"}
+            grants, sees_all = client.search_grants(query)
         except ClientException as error:
             self.app.stderr.write(f"The workload {workload.name} may have other grants. Listing them failed: {error}\n")
             return

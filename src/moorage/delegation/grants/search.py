@@ -1,0 +1,156 @@
+"""List the grants that match a query, and say whether the caller can see all of them."""
+
+from __future__ import annotations
+
+import time
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.delegation.context import Context
+from moorage.delegation.errors import forbidden
+from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.workloads.models import WorkloadGrantee
+from moorage.delegation.workloads.rules import resolve_issuer
+
+from .models import Grant, GrantQuery, PausedReason, Status
+from .operations import grantee_clients, is_visible, paused_reasons
+from .repository import ALL_GRANTS, index
+from .rules import check_record
+
+_MAX_EXAMINED: Final = 2000
+"""Grants examined per list request. A sparse filter gets a short page and a next link."""
+_INDEXED_FILTERS: Final = ("grantor_user_id", "project_id", "grantee_client_id", "domain_id")
+
+
+async def list_grants(
+    ctx: Context, caller: Caller, query: GrantQuery, *, include_workloads: bool = False
+) -> tuple[list[Grant], str | None]:
+    """Return a page in scan order, and the marker from which to continue if there may be more."""
+    filters = _attributes(query)
+    prefixes = await _listable_indexes(ctx, caller, query, filters)
+
+    # Clients of release 0.3.0 fail on a grantee that they do not know, so a caller must ask for these grants.
+    include_workloads = include_workloads or query.selects_workloads
+
+    found: list[Grant] = []
+    marker = query.marker or ""
+    batch = max(query.limit + 1, 50)
+    for _ in range(0, _MAX_EXAMINED, batch):
+        ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
+        grants = [grant for grant in await ctx.grants.get_many(ids) if _has_parties(ctx, grant, query)]
+        for grant in await _filter_as_displayed(ctx, grants, query):
+            if grant.workload and not include_workloads:
+                continue
+            if filters.items() <= grant.attributes().items() and await is_visible(ctx, caller, grant):
+                if len(found) == query.limit:
+                    return found, found[-1].id
+                found.append(grant)
+        if len(ids) < batch:
+            return found, None
+        marker = ids[-1]
+    return found, marker
+
+
+async def is_complete(ctx: Context, caller: Caller, query: GrantQuery) -> bool:
+    """Whether the policy shows the caller any grant that matches, judged by the query alone.
+
+    The answer therefore reveals nothing about the grants that exist.
+    """
+    known = _attributes(query)
+    if query.selects_workloads:
+        known["grantee_type"] = "workload"
+    if query.role == "grantee":
+        known["grantee_user_id"] = caller.user_id
+
+    targets = [known]
+    if query.user_id:
+        targets = [known | {party: query.user_id} for party in ("grantor_user_id", "grantee_user_id")]
+
+    actions = ("service_grant:list", "service_grant:show")
+    is_allowed = all([await ctx.policy.allows(action, caller, target) for target in targets for action in actions])
+    return is_allowed and (not caller.is_delegated or query.project_id == caller.project_id)
+
+
+def _attributes(query: GrantQuery) -> JsonObject:
+    return query.model_dump(include={*_INDEXED_FILTERS, "enabled", "grantee_type", "workload"}, exclude_none=True)
+
+
+def _has_parties(ctx: Context, grant: Grant, query: GrantQuery) -> bool:
+    """Apply the filters by user, issuer and key."""
+    if query.user_id and query.user_id not in (grant.grantor_user_id, grant.grantee_user_id):
+        return False
+
+    grantee = grant.grantee
+    if not isinstance(grantee, WorkloadGrantee):
+        return not query.selects_workloads
+
+    if query.issuer and resolve_issuer(query.issuer, ctx.config).rstrip("/") != grantee.issuer.rstrip("/"):
+        return False
+    return not query.key_id or any(key.kid == query.key_id for key in grantee.keys)
+
+
+async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQuery) -> list[Grant]:
+    """Apply the filters by name and status."""
+    grants = [grant for grant in grants if _matches(grant.grantor_name, query.grantor_name)]
+    grants = [grant for grant in grants if _matches(grant.project_name, query.project_name)]
+
+    if query.grantee_name:
+        clients = filter(None, (await grantee_clients(ctx, grants)).values())
+        ids = {client.client_id for client in clients if _matches(client.policy.display_name, query.grantee_name)}
+        grants = [
+            grant
+            for grant in grants
+            if grant.grantee_client_id in ids or (grant.workload and _matches(grant.workload.name, query.grantee_name))
+        ]
+
+    if query.status:
+        paused = await paused_reasons(ctx, grants)
+        grants = [grant for grant in grants if _status(grant, paused.get(grant.id)) == query.status]
+
+    return grants
+
+
+def _matches(name: str | None, requested: str | None) -> bool:
+    return requested is None or (name or "").casefold() == requested.casefold()
+
+
+def _status(grant: Grant, paused_reason: PausedReason | None) -> Status:
+    if check_record(grant, time.time()):
+        return "disabled"
+    return "paused" if paused_reason else "active"
+
+
+async def _listable_indexes(ctx: Context, caller: Caller, query: GrantQuery, filters: JsonObject) -> list[str]:
+    """Choose the indexes to scan, so that other users' grants are not even read."""
+    if caller.auth_type is AuthType.SVID:
+        raise forbidden("a service cannot list grants; request them by ID")
+
+    collections: dict[str, str | None]
+    if query.role == "grantee":
+        collections = {"grantee_user_id": caller.user_id}
+    elif await ctx.policy.allows("service_grant:list", caller, {}):
+        return [next((index(name, filters[name]) for name in _INDEXED_FILTERS if name in filters), ALL_GRANTS)]
+    else:
+        collections = {
+            "grantor_user_id": caller.user_id,
+            "grantee_user_id": caller.user_id if query.user_id else None,
+            "project_id": caller.project_id,
+            "domain_id": caller.domain_id,
+        }
+    prefixes = [
+        index(name, value)
+        for name, value in collections.items()
+        if value and await ctx.policy.allows("service_grant:list", caller, {name: value})
+    ]
+
+    workload_grants = {"project_id": caller.project_id, "grantee_type": "workload"}
+    if (
+        caller.project_id
+        and query.role is None
+        and await ctx.policy.allows("service_grant:list", caller, workload_grants)
+    ):
+        prefixes.append(index("workload_project_id", caller.project_id))
+
+    if not prefixes:
+        raise forbidden("policy does not allow service_grant:list")
+    return prefixes
