@@ -17,7 +17,7 @@ from tests.keystone.external import federated as external
 from moorage.app.manage import manage_job
 from moorage.app.systems import KINDS
 from moorage.keystone.service.federation.pods import Sidecar, federated
-from moorage.keystone.service.pods import Mounts, api_template
+from moorage.keystone.service.pods import Mounts, api_template, job_template
 from moorage.keystone.types.service import Keystone
 from moorage.kube import resources
 
@@ -202,3 +202,17 @@ def test_the_manage_job_has_the_domain_files_but_no_proxy_probes_or_api_label():
     labels = template["metadata"]["labels"].items()
     assert keystone.instance.selector().items() <= labels
     assert not keystone.instance.selector("api").items() <= labels
+
+
+def test_every_management_command_loads_the_cache_backend_of_the_api():
+    document = yaml.safe_load((EXAMPLES / "30-keystone.yaml").read_text())
+    document["spec"]["cache"] = {"servers": ["cache.test:11211"]}
+    keystone = Keystone.model_validate(document)
+    served = {"spec": {"template": api_template(keystone, Mounts("config"), "connection")}}
+
+    by_hand = manage_job(keystone.instance, served, ["doctor"])["spec"]["template"]
+    by_operator = job_template(keystone, "config", ["doctor"])
+
+    commands = [template["spec"]["containers"][0]["command"] for template in (by_hand, by_operator)]
+    assert commands[0] == commands[1]
+    assert "import replicated_cache" in commands[0][2]

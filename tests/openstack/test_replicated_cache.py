@@ -1,15 +1,23 @@
 """A cache server that missed a write is never believed. tests/e2e/one_machine/test_lost_cache.py uses real servers."""
 
+import os
 import random
 from types import SimpleNamespace
 
 import pytest
 from dogpile.cache.api import NO_VALUE, CachedValue
 from dogpile.cache.backends.memcached import PyMemcacheBackend
-from pymemcache.exceptions import MemcacheServerError, MemcacheUnexpectedCloseError
+from pymemcache.exceptions import MemcacheServerError, MemcacheUnexpectedCloseError, MemcacheUnknownCommandError
 
 from moorage.openstack.scripts import replicated_cache
-from moorage.openstack.scripts.replicated_cache import RETRY_AFTER, ReplicatedBackend, ServerLost, servers_of
+from moorage.openstack.scripts.replicated_cache import (
+    RETRY_AFTER,
+    RETRY_SLOW_AFTER,
+    SLOW,
+    ReplicatedBackend,
+    ServerLost,
+    servers_of,
+)
 
 KEY = "token"
 
@@ -21,10 +29,12 @@ class Server:
         self.entries = {}
         self.errors = []
         self.is_down = False
+        self.delay = 0
         self.calls = 0
 
     def _receive(self):
         self.calls += 1
+        replicated_cache.time.now += self.delay
         if self.is_down:
             raise TimeoutError
         if self.errors:
@@ -46,10 +56,20 @@ class Server:
 @pytest.fixture(autouse=True)
 def clock(monkeypatch):
     clock = SimpleNamespace(now=0.0)
-    monkeypatch.setattr(replicated_cache, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    clock.monotonic = lambda: clock.now
+    monkeypatch.setattr(replicated_cache, "time", clock)
     monkeypatch.setattr(replicated_cache, "_failed_at", {})
+    monkeypatch.setattr(replicated_cache, "_slow", {})
     servers_of.cache_clear()
     return clock
+
+
+@pytest.fixture(autouse=True)
+def volume(tmp_path, monkeypatch):
+    """The volume of a pod that started before any version was written."""
+    os.utime(tmp_path, (0, -1))
+    monkeypatch.setattr(replicated_cache, "PAUSE_DIR", str(tmp_path))
+    return tmp_path
 
 
 def urls(count):
@@ -78,6 +98,7 @@ def test_read_never_returns_an_entry_that_was_replaced_or_deleted(count, clock):
         clock.now += chance.choice([0, 0, RETRY_AFTER])
         for server in servers:
             server.is_down = chance.random() < 0.3
+            server.delay = chance.choice([0, 0, 0, SLOW, 5 * SLOW])
 
         value = chance.choice([version(step), NO_VALUE])
         try:
@@ -113,6 +134,90 @@ def test_cache_works_without_one_of_three_servers(lost, clock):
     cache.set(KEY, version(2))
     assert cache.get(KEY) == version(2)
     assert [server.entries[KEY] for server in servers].count(version(2)) == 2
+
+
+@pytest.mark.parametrize("error", [MemcacheUnknownCommandError("Too many open connections"), ValueError(), OSError()])
+def test_any_error_of_one_server_counts_as_its_loss(error):
+    cache, (first, _, _) = cache_on(3)
+    first.errors = [error]
+
+    cache.set(KEY, version(1))
+
+    assert (cache.get(KEY), first.calls) == (version(1), 1)
+
+
+def test_slow_server_is_avoided_for_a_while(clock):
+    cache, (first, _, _) = cache_on(3)
+    first.delay = SLOW
+    cache.set(KEY, version(1))
+    noticed = clock.now
+
+    clock.now = noticed + RETRY_SLOW_AFTER - 1
+    cache.set(KEY, version(2))
+    assert (cache.get(KEY), first.calls) == (version(2), 1)
+
+    clock.now = noticed + RETRY_SLOW_AFTER
+    cache.set(KEY, version(3))
+    assert first.entries == {KEY: version(3)}
+
+
+@pytest.mark.parametrize("delays", [(1, 4, 2), (2, 4, 4), (0, 1, 0)])
+def test_only_the_slowest_server_is_avoided(delays):
+    cache, servers = cache_on(3)
+    for server, delay in zip(servers, delays, strict=True):
+        server.delay = delay / 8
+    cache.set(KEY, version(1))
+
+    cache.set(KEY, version(2))
+
+    assert [server.entries[KEY] for server in servers] == [version(2), version(1), version(2)]
+    assert cache.get(KEY) == version(2)
+
+
+def test_server_that_was_slower_long_ago_does_not_hide_a_slow_one(clock):
+    cache, (first, second, _) = cache_on(3)
+    first.delay = 5 * SLOW
+    cache.set(KEY, version(1))
+
+    clock.now += RETRY_SLOW_AFTER
+    first.delay, second.delay = 0, 2 * SLOW
+    cache.set(KEY, version(2))
+    cache.set(KEY, version(3))
+
+    assert second.entries == {KEY: version(2)}
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_slow_server_is_used_if_every_read_needs_it(count):
+    cache, (first, *_) = cache_on(count)
+    first.delay = SLOW
+
+    cache.set(KEY, version(1))
+
+    assert cache.get(KEY) == version(1)
+
+
+@pytest.mark.parametrize(("written", "is_believed"), [(9, False), (10, False), (11, True)])
+def test_entry_is_believed_only_if_it_is_newer_than_the_pod_and_the_last_pause(volume, written, is_believed):
+    cache, _ = cache_on(3)
+    cache.set(KEY, version(written))
+
+    os.utime(volume, (0, 10))
+
+    assert cache.get(KEY) == (version(written) if is_believed else NO_VALUE)
+
+
+@pytest.mark.parametrize("reader", ["paused worker", "Job"])
+def test_reader_that_believes_nothing_still_invalidates_the_keys_of_the_others(volume, reader):
+    cache, servers = cache_on(3)
+    region_id = CachedValue(b"region", {"ct": 1})
+    cache.set_multi({KEY: version(2**40), "region": region_id})
+
+    (volume / "paused").touch() if reader == "paused worker" else volume.rmdir()
+
+    assert cache.get_multi([KEY, "region"]) == [NO_VALUE, region_id]
+    cache.delete(KEY)
+    assert not any(KEY in server.entries for server in servers)
 
 
 def test_failed_server_is_avoided_for_a_while(clock):

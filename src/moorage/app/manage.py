@@ -7,11 +7,12 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from moorage.core.errors import ExternalError, MoorageError, RefusedError
-from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject, Key, key_of, status_of
+from moorage.keystone.service.cache import manage_program
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CORE_EVENTS, DEPLOYMENTS, JOBS, PODS
+from moorage.openstack.pods import manage_argv
 from moorage.openstack.profile import ServiceInstance
 
 _POLL = 0.25
@@ -23,7 +24,7 @@ _SERVER_ONLY = ("args", "ports", "startupProbe", "readinessProbe", "livenessProb
 def manage_job(instance: ServiceInstance, deployment: JsonObject, args: Sequence[str]) -> JsonObject:
     profile = instance.profile
     api = next(item for item in deployment["spec"]["template"]["spec"]["containers"] if item["name"] == profile.name)
-    command = [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, args)]
+    command = manage_argv(profile, args, manage_program(api.get("env") or []))
     return derived_job(instance, deployment, {**api, "command": command})
 
 

@@ -117,18 +117,25 @@ def manage_template(
     volumes: Sequence[Volume],
     argv: Sequence[str],
     env: Sequence[JsonObject] = (),
+    *,
+    program: Sequence[str] | None = None,
 ) -> JsonObject:
     """Build the template of a Job that runs the service's management command."""
     profile = instance.profile
     settings = _job_settings(instance.jobs, settings)
     container = {
         "name": profile.manage_command,
-        "command": [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, argv)],
+        "command": manage_argv(profile, argv, program),
         "env": [connection_env(instance), *env],
         "resources": resources(settings),
     }
     pod = {**_pod_spec(instance, settings, container, volumes), "restartPolicy": "Never"}
     return with_pull_policy({"metadata": {"labels": instance.labels}, "spec": pod}, instance.image)
+
+
+def manage_argv(profile: ServiceProfile, args: Sequence[str], program: Sequence[str] | None = None) -> list[str]:
+    """`program` takes the place of the service's management command."""
+    return [*(program or [profile.manage_command]), f"--config-dir={profile.config_dir}", *map(literal, args)]
 
 
 def with_pull_policy(template: JsonObject, image: Image | None) -> JsonObject:

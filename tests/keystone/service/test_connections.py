@@ -14,7 +14,7 @@ from moorage.core.meta import Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.types.service import KIND
 from moorage.openstack.jobs import INPUT_HASH
-from moorage.openstack.kinds import DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 
 pytestmark = pytest.mark.slow
 
@@ -231,3 +231,35 @@ async def test_refused_login_waits_longer_unless_the_served_one_resets_its_count
         env.later = timedelta(minutes=minutes)
         await env.drive()
         assert (await find_job(env.client, key) != failed) == is_repeated
+
+
+CACHE_EDITS = {
+    "removed": [{"cache": None}],
+    "restored": [{"cache": None}, {"cache": SPEC["cache"]}],
+    "moved": [{"cache": {"servers": ["other.test:11211"]}}],
+    "longer list": [{"cache": {"servers": ["cache.test:11211", "b.test:11211", "c.test:11211"]}}],
+    "turned off": [{"extraConfig": {"cache": {"enabled": "false"}}}],
+}
+PAUSE = "keystone-cache-pause"
+
+
+@pytest.mark.parametrize("edits", CACHE_EDITS.values(), ids=CACHE_EDITS)
+async def test_cache_is_paused_until_every_pod_has_its_new_settings(env, edits):
+    env.running = ()
+
+    for spec in edits:
+        env.pods_ready = False
+        await edit(env, **spec)
+        assert PAUSE in await names(env, CONFIG_MAP)
+
+        env.pods_ready = True
+        await env.drive()
+        assert PAUSE not in await names(env, CONFIG_MAP)
+
+
+async def test_other_edits_do_not_pause_the_cache(env):
+    env.pods_ready = False
+
+    await edit(env, extraConfig={"token": {"expiration": "600"}})
+
+    assert PAUSE not in await names(env, CONFIG_MAP)

@@ -34,7 +34,7 @@ def have_leftovers(state: KeystoneState) -> bool:
     service = state.child(SERVICE, state.name)
     by_number = service and any(isinstance(port.get("targetPort"), int) for port in service["spec"].get("ports") or ())
     saml = state.child(DEPLOYMENT, state.name + SAML_SUFFIX)
-    return bool(by_number or (saml and not state.forwards_saml) or _policy_narrows(state))
+    return bool(by_number or (saml and not state.forwards_saml) or state.cache_pause or _policy_narrows(state))
 
 
 def policy(state: KeystoneState) -> JsonObject | None:

@@ -15,7 +15,7 @@ from .keys.repository import Keys
 Step = Literal[
     "DBConnectionSecret", "FederationSecrets", "SPMetadata", "Config", "FernetKeys", "CredentialKeys", "NetworkPolicy",
     "Database", "Deployment", "SAMLWorkload", "Prune", "Bootstrap", "TrustFlush", "TakeOver",
-    "PasswordRotation", "Retention", "DirectoryTrial", FeatureStep,
+    "PasswordRotation", "Retention", "DirectoryTrial", "CachePause", FeatureStep,
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 

@@ -93,7 +93,7 @@ EVENTS: Final = (
 """All event reasons, for the generated reference."""
 _STEPS: Final = {
     "DBConnectionSecret": "SecretsReady", "FederationSecrets": "IdentityBackendsReady",
-    "DirectoryTrial": "IdentityBackendsReady",
+    "DirectoryTrial": "IdentityBackendsReady", "CachePause": "DeploymentReady",
     "SPMetadata": "IdentityBackendsReady", "SAMLWorkload": "DeploymentReady", "Config": "SecretsReady",
     "Prune": "SecretsReady", "FernetKeys": "FernetKeysReady", "CredentialKeys": "CredentialKeysReady",
     "NetworkPolicy": "NetworkPolicyReady", "Database": "DatabaseReady", "Deployment": "DeploymentReady",

@@ -15,12 +15,13 @@ from moorage.openstack.adoption.job import Findings
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
-from moorage.openstack.kinds import JOB
+from moorage.openstack.kinds import CONFIG_MAP, JOB
 from moorage.openstack.trial.database import is_move
 from moorage.openstack.trial.results import Results
 from moorage.runtime.children import Create, Refusal, Remove
 from moorage.runtime.spec import Event
 
+from .cache import PAUSE_SUFFIX
 from .plan import Plan, Step
 from .render import DesiredState, Inputs
 
@@ -83,6 +84,10 @@ class KeystoneState:
     def forwards_saml(self) -> bool:
         """Whether the API pods are to forward SAML requests to a Deployment of their own."""
         return self.desired.sidecar is not None and self.desired.sidecar.forwards_saml
+
+    @property
+    def cache_pause(self) -> JsonObject | None:
+        return self.child(CONFIG_MAP, f"{self.name}-{PAUSE_SUFFIX}")
 
     @property
     def is_moving(self) -> bool:

@@ -4,6 +4,9 @@ Keystone revokes a token or role by deleting or replacing cache entries. A serve
 with the old entry, which any client that merely skips lost servers would believe. Here, the servers of a write and
 those of a read always overlap, so the old entry counts as a miss.
 
+An entry may also have missed revocations while Keystone used another cache, or none. So a worker believes nothing while
+the operator has paused the cache, and afterwards nothing that was written before the pause ended or its pod started.
+
 Importing this file replaces the backend `dogpile.cache.pymemcache`, and keeps its options. An entry's first server is
 the one that the stock backend uses, so both see each other's writes during a rollout.
 """
@@ -14,10 +17,11 @@ from __future__ import annotations
 
 import logging
 import math
+import os
 import time
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 from dogpile.cache import register_backend
 from dogpile.cache.api import NO_VALUE
@@ -28,9 +32,20 @@ from pymemcache.exceptions import MemcacheServerError, MemcacheUnexpectedCloseEr
 COPIES = 3
 RETRY_AFTER = 10.0
 """Seconds for which a worker avoids a server that has failed."""
+SLOW = 0.1
+"""Seconds from which a reply counts as slow."""
+RETRY_SLOW_AFTER = 60.0
+PAUSE_DIR = "/etc/keystone/cache-pause"
 
 _log = logging.getLogger("moorage.cache")
 _failed_at: dict[str, float] = {}
+_slow: dict[str, SlowReply] = {}
+"""The slowest recent reply, by its server. It has one entry at most, because a busy worker finds every server slow."""
+
+
+class SlowReply(NamedTuple):
+    at: float
+    seconds: float
 
 
 class ServerLost(ConnectionError):
@@ -53,7 +68,34 @@ def read_quorum(servers: tuple[str, ...]) -> int:
 
 
 def is_avoided(server: str) -> bool:
-    return time.monotonic() < _failed_at.get(server, -math.inf) + RETRY_AFTER
+    return time.monotonic() < _failed_at.get(server, -math.inf) + RETRY_AFTER or is_slow(server)
+
+
+def is_slow(server: str) -> bool:
+    reply = _slow.get(server)
+    return reply is not None and time.monotonic() < reply.at + RETRY_SLOW_AFTER
+
+
+def record_slow_reply(server: str, seconds: float) -> None:
+    global _slow
+    if not any(is_slow(other) and reply.seconds >= seconds for other, reply in _slow.items()):
+        _log.info("cache server %s took %.2f seconds to reply", server, seconds)
+        _slow = {server: SlowReply(time.monotonic(), seconds)}
+
+
+def believed_since() -> float:
+    """The volume changes when its pod starts, and when a pause begins or ends. Jobs do not have it."""
+    try:
+        is_paused = os.path.exists(f"{PAUSE_DIR}/paused")
+        return math.inf if is_paused else os.path.getmtime(PAUSE_DIR)
+    except FileNotFoundError:
+        return math.inf
+
+
+def is_current(entry: Any) -> bool:
+    """A region's ID is a part of every key and says nothing by itself. It stays, so that all workers use one key."""
+    is_region_id = isinstance(entry.payload, bytes)
+    return is_region_id or entry.metadata["ct"] > believed_since()
 
 
 class ReplicatedBackend(PyMemcacheBackend):
@@ -86,7 +128,7 @@ class ReplicatedBackend(PyMemcacheBackend):
             if copy is None or copy.metadata != copies[0].metadata:  # which includes the time of the write
                 return NO_VALUE
             if len(copies) == read_quorum(servers):
-                return copy
+                return copy if is_current(copy) else NO_VALUE
         return NO_VALUE
 
     def set(self, key: str, value: Any) -> None:
@@ -133,17 +175,21 @@ class ReplicatedBackend(PyMemcacheBackend):
 
     def _call(self, server: str, command: Callable[[Any], object]) -> Any:
         connection = self.client.clients[server]
+        started = time.monotonic()
         try:
             try:
                 result = command(connection)
             except (ConnectionError, MemcacheUnexpectedCloseError):  # the server may have restarted since the last call
                 result = command(connection)
-        except (OSError, MemcacheServerError) as error:
+        except Exception as error:  # a full server replies with an error, and another program with anything
             _log.warning("cache server %s failed: %r", server, error)
             _failed_at[server] = time.monotonic()
             raise ServerLost(server) from error
 
         _failed_at.pop(server, None)
+        seconds = time.monotonic() - started
+        if seconds >= SLOW and len(self.client.clients) >= COPIES:  # with fewer, every read needs each server
+            record_slow_reply(server, seconds)
         return result
 
 

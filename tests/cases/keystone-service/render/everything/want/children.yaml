@@ -115,7 +115,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7a7639f5
+          name: keystone-config-87b1fe55
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -126,6 +126,10 @@ spec:
           defaultMode: 256
       - name: tmp
         emptyDir: {}
+      - name: cache-pause
+        configMap:
+          name: keystone-cache-pause
+          optional: true
       initContainers:
       - name: database
         image: registry.acme.test/keystone:30.0.0
@@ -169,6 +173,9 @@ spec:
           readOnly: true
         - name: tmp
           mountPath: /tmp
+        - name: cache-pause
+          mountPath: /etc/keystone/cache-pause
+          readOnly: true
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -327,7 +334,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-7a7639f5
+  name: keystone-config-87b1fe55
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -368,7 +375,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: bf85458e01aac810
+    moorage.internal/template-hash: 9eac805dbf92f945
 spec:
   backoffLimit: 4
   template:
@@ -391,7 +398,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7a7639f5
+          name: keystone-config-87b1fe55
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -454,7 +461,19 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone-manage
         command:
-        - keystone-manage
+        - python3
+        - -c
+        - 'import sys
+
+          sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+          import replicated_cache
+
+          from keystone.cmd.manage import main
+
+          sys.exit(main())
+
+          '
         - --config-dir=/etc/keystone/keystone.conf.d/
         - db_sync
         env:
@@ -486,7 +505,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: b18338d45d0ca82a
+    moorage.internal/template-hash: b0c7fef13da36fb9
 spec:
   backoffLimit: 4
   template:
@@ -509,7 +528,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7a7639f5
+          name: keystone-config-87b1fe55
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -572,7 +591,19 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone-manage
         command:
-        - keystone-manage
+        - python3
+        - -c
+        - 'import sys
+
+          sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+          import replicated_cache
+
+          from keystone.cmd.manage import main
+
+          sys.exit(main())
+
+          '
         - --config-dir=/etc/keystone/keystone.conf.d/
         - bootstrap
         - --bootstrap-username=-root
@@ -641,7 +672,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-7a7639f5
+              name: keystone-config-87b1fe55
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys
@@ -704,7 +735,19 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             name: keystone-manage
             command:
-            - keystone-manage
+            - python3
+            - -c
+            - 'import sys
+
+              sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+              import replicated_cache
+
+              from keystone.cmd.manage import main
+
+              sys.exit(main())
+
+              '
             - --config-dir=/etc/keystone/keystone.conf.d/
             - trust_flush
             - --project-id

@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c1f4ae40
+          name: keystone-config-a760de6e
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -132,6 +132,10 @@ spec:
         secret:
           secretName: keystone-domains-cc23415e
           defaultMode: 256
+      - name: cache-pause
+        configMap:
+          name: keystone-cache-pause
+          optional: true
       initContainers:
       - name: database
         image: registry.acme.test/keystone:30.0.0
@@ -181,6 +185,9 @@ spec:
           mountPath: /tmp
         - name: domains
           mountPath: /etc/keystone/domains
+          readOnly: true
+        - name: cache-pause
+          mountPath: /etc/keystone/cache-pause
           readOnly: true
         securityContext:
           allowPrivilegeEscalation: false
@@ -344,7 +351,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-c1f4ae40
+  name: keystone-config-a760de6e
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -406,7 +413,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 7a29502c8fdc7350
+    moorage.internal/template-hash: 4ca1d48e7a7e4ce0
 spec:
   backoffLimit: 4
   template:
@@ -428,7 +435,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c1f4ae40
+          name: keystone-config-a760de6e
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -495,7 +502,19 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone-manage
         command:
-        - keystone-manage
+        - python3
+        - -c
+        - 'import sys
+
+          sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+          import replicated_cache
+
+          from keystone.cmd.manage import main
+
+          sys.exit(main())
+
+          '
         - --config-dir=/etc/keystone/keystone.conf.d/
         - db_sync
         env:
@@ -531,7 +550,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
-    moorage.internal/template-hash: ebc58ff23a4f8311
+    moorage.internal/template-hash: 39540d87d785f5a1
 spec:
   backoffLimit: 4
   template:
@@ -553,7 +572,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c1f4ae40
+          name: keystone-config-a760de6e
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -620,7 +639,19 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone-manage
         command:
-        - keystone-manage
+        - python3
+        - -c
+        - 'import sys
+
+          sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+          import replicated_cache
+
+          from keystone.cmd.manage import main
+
+          sys.exit(main())
+
+          '
         - --config-dir=/etc/keystone/keystone.conf.d/
         - bootstrap
         - --bootstrap-username=admin
@@ -749,7 +780,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-c1f4ae40
+              name: keystone-config-a760de6e
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys
@@ -816,7 +847,19 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             name: keystone-manage
             command:
-            - keystone-manage
+            - python3
+            - -c
+            - 'import sys
+
+              sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+              import replicated_cache
+
+              from keystone.cmd.manage import main
+
+              sys.exit(main())
+
+              '
             - --config-dir=/etc/keystone/keystone.conf.d/
             - trust_flush
             env:

@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-cd68990b
+          name: keystone-config-852e32f7
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -128,6 +128,10 @@ spec:
           defaultMode: 256
       - name: tmp
         emptyDir: {}
+      - name: cache-pause
+        configMap:
+          name: keystone-cache-pause
+          optional: true
       initContainers:
       - name: database
         image: registry.acme.test/keystone:30.0.0
@@ -175,6 +179,9 @@ spec:
           readOnly: true
         - name: tmp
           mountPath: /tmp
+        - name: cache-pause
+          mountPath: /etc/keystone/cache-pause
+          readOnly: true
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -337,7 +344,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-cd68990b
+  name: keystone-config-852e32f7
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -376,7 +383,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 4492b0285898a519
+    moorage.internal/template-hash: d94d2707094b887f
 spec:
   backoffLimit: 4
   template:
@@ -398,7 +405,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-cd68990b
+          name: keystone-config-852e32f7
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -465,7 +472,19 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone-manage
         command:
-        - keystone-manage
+        - python3
+        - -c
+        - 'import sys
+
+          sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+          import replicated_cache
+
+          from keystone.cmd.manage import main
+
+          sys.exit(main())
+
+          '
         - --config-dir=/etc/keystone/keystone.conf.d/
         - db_sync
         env:
@@ -501,7 +520,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 27a12c8a3ab28e29
-    moorage.internal/template-hash: 3cefb212a1370e80
+    moorage.internal/template-hash: db6017275f6f8fcb
 spec:
   backoffLimit: 4
   template:
@@ -523,7 +542,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-cd68990b
+          name: keystone-config-852e32f7
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -590,7 +609,19 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone-manage
         command:
-        - keystone-manage
+        - python3
+        - -c
+        - 'import sys
+
+          sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+          import replicated_cache
+
+          from keystone.cmd.manage import main
+
+          sys.exit(main())
+
+          '
         - --config-dir=/etc/keystone/keystone.conf.d/
         - bootstrap
         - --bootstrap-username=x; touch /tmp/p
@@ -662,7 +693,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-cd68990b
+              name: keystone-config-852e32f7
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys
@@ -729,7 +760,19 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             name: keystone-manage
             command:
-            - keystone-manage
+            - python3
+            - -c
+            - 'import sys
+
+              sys.path.append(''/etc/keystone/keystone.conf.d/'')
+
+              import replicated_cache
+
+              from keystone.cmd.manage import main
+
+              sys.exit(main())
+
+              '
             - --config-dir=/etc/keystone/keystone.conf.d/
             - trust_flush
             - '`id`'
