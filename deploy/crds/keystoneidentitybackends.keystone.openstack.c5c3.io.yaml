@@ -451,6 +451,14 @@ spec:
                         type: boolean
                         description: Whether `moorage keystone credentials` configures clients to send the ID token instead
                           of the access token. It does not change which tokens are accepted.
+                      maxTokenAgeSeconds:
+                        type: integer
+                        format: int64
+                        description: Refuses a token that was issued longer ago than this, or has no `iat`. It needs Apache's
+                          mod_lua. When unset, a token logs in with the groups that it had until it expires.
+                        minimum: 15
+                        maximum: 86400
+                        example: 300
                     required:
                     - enabled
                   sessionSeconds:

@@ -125,11 +125,20 @@ class TestJwt:
     @pytest.fixture(scope="class")
     @classmethod
     def env(cls, serve):
-        return serve(oauth2JWT={"enabled": True, "audiences": [AUDIENCE], "clientIDs": [JWT_CLIENT]})
+        recipients = {"audiences": [AUDIENCE], "clientIDs": [JWT_CLIENT]}
+        return serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 300, **recipients})
 
     @pytest.fixture
     def claims(self, provider):
-        return ANN | {"sub": "ann", "iss": provider.issuer, "aud": AUDIENCE, "exp": int(time.time()) + 600}
+        now = int(time.time())
+        return ANN | {"sub": "ann", "iss": provider.issuer, "aud": AUDIENCE, "iat": now, "exp": now + 600}
+
+    @pytest.mark.parametrize(("age", "status"), [(200, 201), (301, 401), (86400, 401)])
+    async def test_old_token_is_refused_before_it_expires(self, env, provider, claims, age, status):
+        token = provider.sign(claims | {"iat": claims["iat"] - age})
+        forged = {"OIDC-iat": str(claims["iat"]), "OIDC-nonce": "1"}
+
+        assert (await env.bearer(token, headers=forged)).status == status
 
     async def test_access_token_logs_in(self, env, provider):
         assert (await env.bearer(await access_token(env, provider, JWT_CLIENT))).user == "ann"
@@ -157,6 +166,7 @@ class TestJwt:
             ({"iss": None}, 401),
             ({"iss": "urn:other"}, 401),
             ({"exp": None}, 401),
+            ({"iat": None}, 401),
             ({"exp": None, "sub": ""}, 401),
             ({"sub": ""}, 401),
             ({"exp": 1}, 401),

@@ -93,6 +93,29 @@ def test_current_files_are_checked(audit, tmp_path, text, result):
     assert "s3cret" not in str(report)
 
 
+KEYS = "OIDCOAuthVerifyJwksUri https://127.0.0.1:1/keys"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("directives", "is_found"),
+    [
+        ([KEYS], True),
+        (["OIDCOAuthVerifyCertFiles /etc/provider.pem"], True),
+        ([KEYS, "LuaHookFixups /etc/moorage/token-age.lua check"], False),
+        ([KEYS, "OIDCOAuthIntrospectionEndpoint https://127.0.0.1:1/introspect"], False),
+        ([], False),
+    ],
+)
+def test_bearer_tokens_of_any_age_are_found(audit, tmp_path, directives, is_found):
+    lines = ["<VirtualHost *:5000>", "OIDCClientID keystone", *directives, "</VirtualHost>"]
+    (tmp_path / "wsgi-keystone.conf").write_text("\n".join(lines))
+
+    report = audit("--current", "wsgi-keystone.conf")
+
+    assert ("bearer-token-age-unlimited" in {item["id"] for item in report["findings"]}) is is_found
+
+
 @pytest.mark.integration
 def test_original_of_an_adopted_provider_is_not_stale(fake, run):
     fake.add_provider("acme", rule("OIDC-sub"), description="KeystoneIdentityBackend a/b (uid 1), adopted by Moorage")

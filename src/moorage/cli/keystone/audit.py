@@ -122,6 +122,7 @@ def command(
         snapshot = collect(api, progress, directories, configs, conf, keystone_version or "")
         failure = _check_headers(api, snapshot, progress) if check_headers else None
 
+    snapshot.apache = deployment.oidc_config.directives
     snapshot.gaps += [Gap("not-checked", *note) for note in sorted(deployment.unread)]
     checks = {id: (verdict.result, verdict.reason) for id, verdict in find_verdicts(snapshot).items()}
     report = AuditReport(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)

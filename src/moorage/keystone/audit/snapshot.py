@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Generic, NamedTuple, TypeVar
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.importing.apache_file import Directive
 from moorage.keystone.mapping.direct_roles import DirectRole
 from moorage.openstack.audit.findings import Gap
 
@@ -105,6 +106,8 @@ class Snapshot:
     version: str = ""
     """The version that the user supplied."""
     conf: Conf | None = None
+    apache: list[Directive] = field(default_factory=list)
+    """The directives of the Apache files that the user supplied."""
     endpoints: list[str] = field(default_factory=list)
     """The catalog's identity URLs."""
     shows_debug_details: bool | None = None

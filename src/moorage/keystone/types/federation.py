@@ -98,6 +98,14 @@ class OidcJwt(Model):
         doc="Whether `moorage keystone credentials` configures clients to send the ID token instead of the access"
         " token. It does not change which tokens are accepted.",
     )
+    max_token_age_seconds: int | None = field(
+        None,
+        doc="Refuses a token that was issued longer ago than this, or has no `iat`. It needs Apache's mod_lua. When"
+        " unset, a token logs in with the groups that it had until it expires.",
+        minimum=15,
+        maximum=86400,
+        example=300,
+    )
 
 
 class Oidc(Model):
@@ -215,6 +223,10 @@ class Oidc(Model):
         """The accepted audiences of bearer tokens."""
         declared = self.bearer.audiences if self.bearer else None
         return tuple(dict.fromkeys([*self.client_ids, *(declared or ())]))
+
+    @property
+    def max_token_age(self) -> int | None:
+        return self.bearer.max_token_age_seconds if isinstance(self.bearer, OidcJwt) else None
 
     @property
     def session_lifetime(self) -> int:

@@ -8,6 +8,7 @@ from tests.keystone.external.federated import attached, oidc, saml
 from moorage.keystone.backend.admission import ADMISSION, default
 from moorage.keystone.backend.render import project
 from moorage.keystone.backend.rollout.removals import with_shorter_sessions, without_removed_clients
+from moorage.keystone.backend.settings.compare.effects import Effect, of_provider_setting
 from moorage.keystone.backend.settings.mappings.simulation import try_backend
 from moorage.keystone.types.backend import KIND
 from moorage.schema.review import Review
@@ -91,3 +92,39 @@ def test_hold_serves_the_shorter_session(manifest, before, after):
     accepted, declared, expected = (KIND.parse(manifest(sessionSeconds=value)) for value in (before, after, 60))
 
     assert with_shorter_sessions(accepted, declared).spec == expected.spec
+
+
+ENTRA_ID = "https://login.microsoftonline.com/tenant/v2.0"
+
+
+@pytest.mark.parametrize(
+    ("settings", "warns"),
+    [
+        ({"oauth2JWT": ON}, True),
+        ({"oauth2JWT": ON | {"maxTokenAgeSeconds": 300}}, False),
+        ({"oauth2JWT": ON | {"maxTokenAgeSeconds": 300}, "issuer": ENTRA_ID}, True),
+        ({"oauth2JWT": ON | {"maxTokenAgeSeconds": 600}, "issuer": ENTRA_ID}, False),
+        ({"oauth2JWT": {"enabled": False}}, False),
+        ({"oauth2Introspection": ON}, False),
+    ],
+)
+def test_missing_or_unusable_token_age_gets_a_warning(settings, warns):
+    paths = [warning.partition(":")[0] for warning in admit(oidc(**settings)).warnings]
+
+    assert ("spec.oidc.oauth2JWT.maxTokenAgeSeconds" in paths) is warns
+
+
+@pytest.mark.parametrize(("before", "after"), [(None, 60), (60, None), (60, 90), (90, 60)])
+def test_hold_serves_the_shorter_token_age(before, after):
+    accepted, declared = (KIND.parse(oidc(oauth2JWT=ON | {"maxTokenAgeSeconds": age})) for age in (before, after))
+
+    assert without_removed_clients(accepted, declared).spec.oidc.max_token_age == 60
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "widens"), [(None, 60, False), (90, 60, False), (60, 90, True), (60, None, True)]
+)
+def test_longer_token_age_widens_access(before, after, widens):
+    effects = of_provider_setting("oauth2JWT.maxTokenAgeSeconds", before, after)
+
+    assert effects == ({Effect.WIDENS_ACCESS} if widens else set())
