@@ -131,6 +131,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - Systems:
           - reference/ldap.md
           - reference/providers.md
+          - reference/when-access-ends.md
           - reference/cinder-operations.md
           - reference/cinder-patches.md
           - reference/cinder-status.md

@@ -203,6 +203,45 @@ class TestJwt:
 
 
 @pytest.mark.acceptance
+class TestTokenAge:
+    @pytest.fixture
+    def token(self, provider):
+        def token(age):
+            now = int(time.time())
+            times = {"iat": now - age, "exp": now + 600}
+            return provider.sign(ANN | {"sub": "ann", "iss": provider.issuer, "aud": CLIENT, **times})
+
+        return token
+
+    @pytest.fixture
+    def without_limit(self, serve):
+        return serve(oauth2JWT={"enabled": True})
+
+    @pytest.fixture
+    def without_lua(self, site, serve):
+        if not isinstance(site, Existing):
+            pytest.skip("the sidecar's image has mod_lua")
+
+        env = serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 300})
+        loader = site.cloud.includes / "00-lua.conf"
+        text = loader.read_text()
+        loader.write_text("")
+        site.cloud.restart()
+        yield env
+        loader.write_text(text)
+
+    async def test_backend_without_the_field_accepts_an_old_token(self, without_limit, token):
+        assert (await without_limit.bearer(token(86400))).status == 201
+
+    async def test_apache_without_lua_admits_browsers_but_no_token(self, without_lua, provider, token):
+        env = without_lua
+        page = await provider.sign_in(env.new_browser(), env.base + env.protected(ACME), "ann")
+
+        assert page.status == 201
+        assert (await env.bearer(token(0))).status in (401, 403)
+
+
+@pytest.mark.acceptance
 class TestSessions:
     @pytest.fixture
     def env(self, serve):
