@@ -24,9 +24,6 @@ moorage/keystone/backend/reconcile/roles/ownership.py:
 moorage/keystone/backend/reconcile/roles/protection.py:
   tests: [tests/keystone/backend/reconcile/test_protected_roles.py]
   equivalent:
-    - reason: The role stays either way, and only the wording of the reason changes.
-      mutants:
-        - "protected_of: if not is_admin(entry) or grant in protected or (own and grant.scope != SYSTEM): -> if not is_admin(entry) or (own and grant.scope != SYSTEM):"
     - reason: The value is only a key that tells the two scopes apart.
       mutants:
         - "protected_of: access = (grant.role, grant.scope == SYSTEM) -> access = (grant.role, grant.scope != SYSTEM)"
@@ -44,6 +41,9 @@ moorage/keystone/offboarding/guards.py:
     - reason: The caller treats None like False.
       mutants:
         - "_has_successor: break -> return"
+    - reason: It changes only the wording of a message.
+      mutants:
+        - "_candidates: for assignment in reader.items('administrators', '/role_assignments', {'role.id': role_id}): -> for assignment in reader.items('XXadministratorsXX', '/role_assignments', {'role.id': role_id}):"
 moorage/keystone/offboarding/service_accounts.py:
   tests: [tests/keystone/offboarding/test_guards.py]
 

@@ -258,12 +258,17 @@ async def test_only_this_issuers_tokens_are_recognized(world, issuer, expected):
     assert await world.roles_of(other) == (ALL if expected else INVALID)
 
 
-async def test_token_may_fill_a_header_and_has_no_null_claim(world, monkeypatch):
+async def test_token_may_fill_a_header(world, monkeypatch):
     token = (await world.redeem()).text
     monkeypatch.setattr("moorage.delegation.tokens.signing.MAX_TOKEN_BYTES", len(token))
 
     assert len((await world.redeem()).text) == len(token)
-    assert b"null" not in jws.extract_compact(token.encode()).payload
+
+
+async def test_token_leaves_out_the_claims_that_do_not_apply(world):
+    token = await world.redeem()
+
+    assert b"null" not in jws.extract_compact(token.text.encode()).payload
 
 
 async def test_expired_token_cannot_be_exchanged(world, advance):

@@ -6,6 +6,7 @@ from importlib.resources import files
 from types import SimpleNamespace
 
 import pytest
+import requests
 import yaml
 from keystonemiddleware import auth_token
 from tests.delegation.harness import running_service, spiffe_id
@@ -15,6 +16,7 @@ from tests.keystone.offboarding.logins import ec2_key, ec2_works, is_valid, logs
 from tests.real.delegation.cloud import Cloud
 from tests.real.environments import ROOT
 from tests.real.keystone import PASSWORD
+from tests.real.object_gateway import object_gateway
 
 from moorage.kube import resources
 from moorage_auth import middleware
@@ -38,7 +40,7 @@ def documented():
 
 
 class Site:
-    """The delegation service, and an image API behind each route without a cache of its own."""
+    """The delegation service, Ceph's gateway, and an image API without a cache of its own behind each route."""
 
     def __init__(self, cloud, folder, stack):
         self.cloud, self.folder, self.stack = cloud, folder, stack
@@ -63,6 +65,11 @@ class Site:
             protect(middleware.filter_factory, **offline, delegation_resolve_tokens=True),
             protect(auth_token.filter_factory, **stock | {"auth_url": f"{service.public}/services/image/v3"}),
         ]
+
+    async def start_gateway(self, servers):
+        url = f"{self.service.public}/services/object-store"
+        gateway = await to_thread(servers.enter_context, object_gateway(self.folder / "ceph", url, self.cloud.account))
+        self.gateway = [lambda token: requests.get(gateway, params={"format": "json"}, headers={"X-Auth-Token": token})]
 
     async def accepts(self, routes, token):
         [status] = {(await to_thread(call, token)).status_code for call in routes}
@@ -134,6 +141,7 @@ class Holder:
             "EC2 key": ec2_works(cloud, self.ec2),
             "Grant's token online": await site.accepts(site.online, self.granted),
             "Grant's token offline": await site.accepts(site.offline, self.granted),
+            "Grant's token at Ceph": await site.accepts(site.gateway, self.granted),
             "Operation's token online": await site.accepts(site.online, self.exchanged),
             "New token from the grant": is_issued(await service.redeem(self.grant, svid=self.svid)),
             "Renewal of the operation": is_issued(await service.renew(self.exchanged, svid=self.svid)),
@@ -173,10 +181,12 @@ async def test_every_cell_holds(tmp_path):
     async with (
         deployed(tmp_path, 3, replicas=1, password=PASSWORD, policyOverrides={"rules": rules}) as keystone,
         AsyncExitStack() as stack,
+        AsyncExitStack() as servers,
     ):
         await keystone.settled()
         site = Site(Cloud(SimpleNamespace(url=await keystone.api.url())), tmp_path / "delegation", stack)
         await site.restart()
+        await site.start_gateway(servers)
 
         holders = await holders_in_use(site)
         await end_all(holders)
