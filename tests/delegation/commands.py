@@ -10,6 +10,8 @@ from types import SimpleNamespace
 
 import requests
 from click.testing import CliRunner
+from keystoneauth1 import access
+from keystoneauth1.identity.access import AccessInfoPlugin
 from keystoneauth1.identity.v3 import Token
 from keystoneauth1.session import Session
 
@@ -31,6 +33,12 @@ def invoke(line, *, stream="stdout", **env):
     result = CliRunner(env=unset | env).invoke(command, shlex.split(line), catch_exceptions=False)
     assert result.exit_code == 0, result.output
     return json.loads(result.stdout) if "-o json" in line else getattr(result, stream)
+
+
+def login_of(user):
+    """Use the user's token without asking Keystone."""
+    body = {"token": {"project": {"id": user.project_id}, "catalog": [], "expires_at": "2999-01-01T00:00:00Z"}}
+    return AccessInfoPlugin(access.create(body=body, auth_token=user.token))
 
 
 async def run(service, user, line, auth=None, stdout=None):

@@ -114,6 +114,7 @@ CLAIMS = {
     "a role with a comma": (roles("member,admin"), "scope_roles"),
     "a role with an outer space": (roles(" admin"), "scope_roles"),
     "a role name that is no text": ({"openstack_context.roles": [["member"]]}, "roles"),
+    "a client with a line break": (dict.fromkeys(("client_id", "act.client_id"), "a\nb"), "client_id"),
     "a nested actor": ({"act.act": {}}, "act"),
     "an unknown kind of actor": (USER | {"act.sub_type": "robot"}, "act"),
     "a user with a client ID": (USER | {"act.client_id": "heat", "client_id": "heat"}, "act"),
@@ -220,6 +221,18 @@ def test_offline_validation(delegation, token, options, expected):
     assert verdict(Validator(Issuers(delegation), BASE, **options).validate, token()) == expected
 
 
+def test_malformed_domain_reaches_no_url(delegation):
+    token = forge({"iss": f"{BASE}/v4/oauth2/b/../a"})
+
+    assert (verdict(Validator(Issuers(delegation), BASE).validate, token), delegation.requests) == ("iss", [])
+
+
+def test_long_expired_token_is_left_to_the_live_check_if_a_service_forwards_it(delegation):
+    token = from_now(iat=-7200, nbf=-7200, exp=-6300)()
+
+    assert verdict(Validator(Issuers(delegation), BASE).validate, token, allow_expired=True) == ACCEPTED
+
+
 def test_refused_audience_is_logged_with_the_tokens_id_and_actor(delegation):
     with pytest.raises(TokenRejected, match=r"token-id.*spiffe://cloud/heat.*openstack-apis:a:image"):
         Validator(Issuers(delegation), BASE).validate(forge({"aud": ["openstack-apis:a:image"]}))
@@ -238,7 +251,7 @@ def test_only_small_jwts_are_cached(delegation):
     validator = Validator(Issuers(delegation), BASE)
     cached_peek.cache_clear()
 
-    for token in ("fernet", "." * 4096, "." * 4097):
+    for token in ("fernet", "opaque", "." * 4096, "." * 4097):
         validator.recognizes(token)
 
     assert cached_peek.cache_info().currsize == 1

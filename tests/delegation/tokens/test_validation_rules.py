@@ -266,9 +266,9 @@ async def test_token_may_fill_a_header(world, monkeypatch):
 
 
 async def test_token_leaves_out_the_claims_that_do_not_apply(world):
-    token = await world.redeem()
+    issued = await token(world, delegation=login())
 
-    assert b"null" not in jws.extract_compact(token.text.encode()).payload
+    assert b"null" not in jws.extract_compact(issued.text.encode()).payload
 
 
 async def test_expired_token_cannot_be_exchanged(world, advance):

@@ -6,10 +6,8 @@ import logging
 from typing import NamedTuple
 
 import pytest
-from keystoneauth1 import access
-from keystoneauth1.identity.access import AccessInfoPlugin
 from osc_lib.exceptions import CommandError
-from tests.delegation.commands import run
+from tests.delegation.commands import login_of, run
 from tests.delegation.workloads.harness import ACCOUNT, Issuer, audience, grant
 from tests.delegation.workloads.members import member
 
@@ -21,11 +19,6 @@ BOB = member("bob")
 class Result(NamedTuple):
     output: str
     error: str
-
-
-def login_of(user):
-    body = {"token": {"project": {"id": user.project_id}, "catalog": [], "expires_at": "2999-01-01T00:00:00Z"}}
-    return AccessInfoPlugin(access.create(body=body, auth_token=user.token))
 
 
 @pytest.fixture

@@ -7,10 +7,9 @@ from types import SimpleNamespace
 import pytest
 from keystoneauth1.exceptions import BadRequest
 from osc_lib.exceptions import CommandError
-from tests.delegation.commands import run
+from tests.delegation.commands import login_of, run
 from tests.delegation.workloads.harness import Issuer, grant, log_in, serving_keys
 from tests.delegation.workloads.members import member
-from tests.delegation.workloads.test_diagnosis import login_of
 
 SYSTEM = SimpleNamespace(token="system", project_id=None)
 ADA, BOB, MANAGER, ZOE = member("ada"), member("bob"), member("manager"), member("zoe", "zoe")
