@@ -127,9 +127,17 @@ moorage_auth/middleware/validator.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]
 moorage_auth/middleware/resolver.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]
+  equivalent:
+    - reason: The size of the cache decides nothing.
+      mutants:
+        - "Resolver.__init__: self._grants = Cache(self._fetch_grant, size=4096) -> self._grants = Cache(self._fetch_grant, size=4097)"
 moorage_auth/middleware/filter.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]
   functions: [process_request, fetch_token, _validate_delegated, _describe, _check_expired, _actor_headers]
+  equivalent:
+    - reason: With a response, the API is not called, so nobody sees the headers.
+      mutants:
+        - "DelegationAuthProtocol.process_request: if response is None and delegation and request.user_token_valid: -> if delegation and request.user_token_valid:"
 
 # The replicated cache
 moorage/openstack/scripts/replicated_cache.py:

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import jwt
 import pytest
+import webob
 from keystoneauth1.exceptions import ClientException
 from keystonemiddleware import auth_token
 from tests.delegation.integrations.forged import BASE, GRANT, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
@@ -319,7 +320,12 @@ def test_live_check_only_narrows_the_roles(delegation):
     ],
 )
 @pytest.mark.parametrize(
-    ("audience", "prefix"), [("openstack-apis:a", ""), (["openstack-apis:a:image"], "/services/image")]
+    ("audience", "prefix"),
+    [
+        ("openstack-apis:a", ""),
+        ("openstack-apis:a:image", "/services/image"),
+        (["openstack-apis:a:image"], "/services/image"),
+    ],
 )
 def test_only_the_delegation_service_extends_an_expired_token(delegation, audience, prefix, response, expected):
     delegation.routes[prefix + EXPIRED] = response
@@ -371,7 +377,30 @@ def test_api_sees_the_actor_and_no_identity_that_the_caller_claims(api, changes,
     seen = api()(forge(changes), spoofed).json
 
     assert tuple(map(seen.get, ACTOR_HEADERS)) == expected
-    assert "spoofed" not in seen.values()
+    assert {"spoofed", None}.isdisjoint(seen.values())
+
+
+def test_refused_token_has_no_actor_whatever_an_earlier_filter_left(api):
+    earlier = {"keystone.token_info": {"token": v3_token(claims_of())}}
+
+    seen = api(delay_auth_decision=True)("unknown", environ=earlier).json
+
+    assert seen.keys().isdisjoint(ACTOR_HEADERS)
+
+
+def test_expired_service_token_is_not_extended(api, delegation):
+    response = api()("fernet", {"X-Service-Token": from_now(iat=-900, exp=0)()})
+
+    assert (response.status_code, delegation.requests) == (401, [])
+
+
+def test_token_info_has_no_catalog_if_that_is_turned_off(api):
+    def application(environ, start_response):
+        return webob.Response(json=environ["keystone.token_info"])(environ, start_response)
+
+    call = api(application=application, delegation_resolve_tokens=True, include_service_catalog=False)
+
+    assert "catalog" not in call(forge()).json["token"]
 
 
 def test_bearer_header_counts_only_for_a_delegated_token_that_comes_alone(api):
