@@ -160,5 +160,8 @@ moorage/pocketid/oidcclient/credentials/secrets.py:
     - reason: Two secrets have no middle copy, just like one.
       mutants:
         - "_redundant: last = next((index for index, row in enumerate(living) if row.id == in_use_id), 0) -> last = next((index for index, row in enumerate(living) if row.id == in_use_id), 1)"
+    - reason: It only adds the secret in use, which the caller keeps anyway.
+      mutants:
+        - "_redundant: recorded = living[:last + 1] -> recorded = living[:last + 2]"
 moorage/pocketid/oidcclient/credentials/rotation.py:
   tests: [tests/pocketid/oidcclient/test_rotation.py]

@@ -377,7 +377,8 @@ def test_api_sees_the_actor_and_no_identity_that_the_caller_claims(api, changes,
     seen = api()(forge(changes), spoofed).json
 
     assert tuple(map(seen.get, ACTOR_HEADERS)) == expected
-    assert {"spoofed", None}.isdisjoint(seen.values())
+    assert [name in seen for name in ACTOR_HEADERS] == [value is not None for value in expected]
+    assert "spoofed" not in seen.values()
 
 
 def test_refused_token_has_no_actor_whatever_an_earlier_filter_left(api):

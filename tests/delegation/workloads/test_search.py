@@ -98,7 +98,7 @@ async def test_deletion_by_a_search_asks_first(cloud, monkeypatch, is_terminal, 
 
     if deletes:
         _, shown = await openstack(cloud, SYSTEM, "delete --issuer ci")
-        assert "match: 3" in shown
+        assert ("match: 3" in shown, "deleted: 3" in shown) == (True, True)
     else:
         with pytest.raises(CommandError):
             await openstack(cloud, SYSTEM, "delete --issuer ci")

@@ -14,6 +14,7 @@ from moorage.cli.options import output_option
 from moorage.cli.output import print_warning
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
 
 from .options import given, names_option, print_record, print_records, seconds, with_cloud
 
@@ -21,8 +22,10 @@ if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
 
 
-_INCOMPLETE: Final = "you may not see every grant that matches"
-_COMPLETE_IT: Final = "Use credentials with system scope, or name a project that you manage with --project"
+_INCOMPLETE: Final = "your login might not see every grant that matches"
+_COMPLETE_IT: Final = (
+    "Log in with system scope. To search one project, log in to it as a manager, and name it with --project"
+)
 _FILTER_OPTIONS: Final = (
     click.option("--grantor", "grantor_user_id", help="Only grants from this user: an ID, NAME or NAME@DOMAIN."),
     click.option("--user", "user_id", help="Only grants from or to this user: an ID, NAME or NAME@DOMAIN."),
@@ -236,8 +239,10 @@ def _delete_matches(cloud: Cloud, query: JsonObject, *, is_confirmed: bool) -> N
         raise RefusedError(f"nothing was revoked, because {_INCOMPLETE}", _COMPLETE_IT)
 
     for item in grants:
-        parties = f"from {item['grantor_user_id']} to {_grantee(item['grantee'], {}, str)}"
-        click.echo(f"{item['id']}: {parties} on project {item['target']['project_id']}", err=True)
+        grantor = item.get("grantor_name") or item["grantor_user_id"]
+        grantee = item.get("grantee_name") or _grantee(item["grantee"], {}, str)
+        project = item.get("project_name") or item["target"]["project_id"]
+        click.echo(printable(f"{item['id']}: from {grantor} to {grantee} on project {project}"), err=True)
     click.echo(f"grants that match: {len(grants)}", err=True)
 
     if grants and not is_confirmed:

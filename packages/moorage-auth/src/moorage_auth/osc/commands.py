@@ -293,6 +293,13 @@ class ShowGrant(command.ShowOne):
         return list(fields), list(fields.values())
 
 
+def _parties(grant: Json) -> str:
+    grantor = grant.get("grantor_name") or grant["grantor_user_id"]
+    grantee = grant.get("grantee_name") or _fields(grant, {})["grantee"]
+    project = grant.get("project_name") or grant["target"]["project_id"]
+    return printable(f"{grant['id']}: from {grantor} to {grantee} on project {project}")
+
+
 class DeleteGrant(command.Command):
     """Revoke service grants"""
 
@@ -335,15 +342,13 @@ class DeleteGrant(command.Command):
         if not found.is_complete:
             raise CommandError(f"Nothing was deleted, because {INCOMPLETE}.")
 
-        names = _service_names(_client(self.app))
-        for row in (_fields(grant, names) for grant in found.grants):
-            line = f"{row['id']}: from {row['grantor_user_id']} to {row['grantee']} on project {row['project_id']}"
-            self.app.stderr.write(f"{printable(line)}\n")
+        self.app.stderr.writelines(f"{_parties(grant)}\n" for grant in found.grants)
         self.app.stderr.write(f"Grants that match: {len(found.grants)}\n")
 
         if found.grants and not arguments.yes:
             self._confirm()
         self._delete_grants([grant["id"] for grant in found.grants])
+        self.app.stderr.write(f"Grants deleted: {len(found.grants)}\n")
 
     def _confirm(self) -> None:
         if not sys.stdin.isatty():

@@ -10,8 +10,8 @@ from moorage_auth.transport import Json
 from .client import Client
 
 INCOMPLETE = (
-    "you may not see every grant that matches. Log in with system scope, or name a project that you manage with"
-    " --project"
+    "your login might not see every grant that matches. Log in with system scope. To search one project, log in to"
+    " it as a manager, and name it with --project"
 )
 _OPTIONS = {
     "service": ("<service>", "Only grants to this service (display name or ID)"),
