@@ -210,7 +210,7 @@ def test_administrators_restriction_is_reversible():
     [
         (rules.permanent("revoked"), "new grant"),
         (pauses("project_disabled"), "reverted"),
-        (replace(rules.ROLES_LOST, grace_end=NOW), NOW.isoformat()),
+        pytest.param(replace(rules.ROLES_LOST, grace_end=NOW), NOW.isoformat(), id="end of the grace period"),
         (rules.Refusal("role_above_ceiling"), "administrator"),
         (rules.LAPSED, "single sign-on"),
     ],
