@@ -40,7 +40,7 @@ async def test_object_with_the_ownership_marker_is_deleted(tmp_path: Path, case:
         await create_unanswered(env, case)
         assert await delete_resource(env, case) == []
         assert case.on_server(env) == []
-        assert [line.split()[0] for line in env.fake.journal.lines()] == ["GET", "DELETE"]
+        assert [line.split()[0] for line in env.fake.journal.lines()] == ["GET", "DELETE", "GET"]
         await env.create(case.kind, NAME, **case.spec)
         await env.settle(NAME)
         assert ready_status(await env.stored(case.kind, NAME)) == "True/Reconciled"
@@ -97,7 +97,7 @@ async def test_recorded_id_is_deleted_without_a_lookup(tmp_path: Path, case: Cas
         await env.settle(NAME)
         env.fake.journal.clear()
         await delete_resource(env, case)
-        assert [line.split()[0] for line in env.fake.journal.lines()] == ["DELETE"]
+        assert [line.split()[0] for line in env.fake.journal.lines()] == ["DELETE", "GET"]
 
 
 @each_kind

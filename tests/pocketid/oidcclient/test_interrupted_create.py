@@ -51,7 +51,7 @@ async def test_client_with_the_ownership_marker_is_deleted(tenant_env: Harness, 
     await create_unanswered(tenant_env, **spec)
     await delete_resource(tenant_env)
     assert tenant_env.fake.store.clients == {}
-    assert [item.method for item in tenant_env.fake.journal] == ["GET", "DELETE"]
+    assert [item.method for item in tenant_env.fake.journal] == ["GET", "DELETE", "GET"]
     assert ready_status(await create_tenant_client(tenant_env, **spec)) == "True/Reconciled"
 
 
@@ -140,7 +140,7 @@ async def test_recorded_id_is_deleted_without_a_lookup(tenant_env: Harness) -> N
     await create_tenant_client(tenant_env)
     tenant_env.fake.journal.clear()
     await delete_resource(tenant_env)
-    assert [item.method for item in tenant_env.fake.journal] == ["DELETE"]
+    assert [item.method for item in tenant_env.fake.journal] == ["DELETE", "GET"]
 
 
 @pytest.mark.slow

@@ -230,7 +230,7 @@ async def test_intermediate_client_with_a_lost_response_is_deleted(tmp_path: Pat
         await servers.move("third")
         assert servers.client_counts() == [0, 0, 1]
         assert await servers.working_server() == "third"
-        assert [line.split()[0] for line in servers.fakes["second"].journal.lines()] == ["GET", "DELETE"]
+        assert [line.split()[0] for line in servers.fakes["second"].journal.lines()] == ["GET", "DELETE", "GET"]
         assert not [event for event in servers.env.events if event.reason == "ClientOrphaned"]
 
 
