@@ -283,19 +283,17 @@ def condition(ready: bool = True) -> JsonObject:
 
 
 async def sync_cache(env: Harness, ctx: ReconcileContext) -> None:
-    """Wait until the cache holds what the server holds."""
+    """Wait until the cache holds what the server holds, which the garbage collector may still be changing."""
+
+    def versions(items):
+        return {(item["metadata"]["name"], item["metadata"]["resourceVersion"]) for item in items}
+
+    async def is_current(rt):
+        stored = versions((await env.client.list(rt)).items)
+        return stored == versions(ctx.cache.reflector(rt).peek_all())
+
     for rt in (*(kind.resource for kind in KINDS), SECRETS):
-        listing = await env.client.list(rt)
-        desired = {(i["metadata"]["name"], i["metadata"]["resourceVersion"]) for i in listing.items}
-        await until(
-            lambda rt=rt, desired=desired: (
-                desired
-                == {
-                    (i["metadata"]["name"], i["metadata"]["resourceVersion"])
-                    for i in ctx.cache.reflector(rt).peek_all()
-                }
-            )
-        )
+        await until(lambda rt=rt: is_current(rt))
 
 
 def add_server_client(env: Harness, id: str, **settings: object) -> ServerClient:

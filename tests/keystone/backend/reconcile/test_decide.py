@@ -8,7 +8,7 @@ from typing import get_args
 
 import pytest
 from tests.keystone.backend import folders
-from tests.keystone.backend.snapshots import OWNED_DOMAIN, UID, serialized, snapshot
+from tests.keystone.backend.snapshots import OWNED_DOMAIN, UID, backend_of, serialized, snapshot
 
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.backend.clients.ldap.result import SETTINGS_FAULTS
@@ -137,7 +137,6 @@ def test_recorded_domain_id_also_proves_ownership() -> None:
 
 
 def _stored() -> dict[str, object]:
-    from .snapshots import backend_of
 
     return backend_of({})
 
