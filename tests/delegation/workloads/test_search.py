@@ -11,6 +11,8 @@ from tests.delegation.commands import login_of, run
 from tests.delegation.workloads.harness import Issuer, grant, log_in, serving_keys
 from tests.delegation.workloads.members import member
 
+pytestmark = pytest.mark.slow
+
 SYSTEM = SimpleNamespace(token="system", project_id=None)
 ADA, BOB, MANAGER, ZOE = member("ada"), member("bob"), member("manager"), member("zoe", "zoe")
 
