@@ -240,8 +240,8 @@ async def test_token_must_be_signed_by_its_users_domain(world):
     assert await world.roles_of(await resigned(world, issued, iss=world.ctx.config.issuer("other"))) is INVALID
     assert await world.roles_of(await resigned(world, issued, aud="openstack-apis:other")) is INVALID
 
-    stranger = access(*ALL, user=moved(access().user, domain_id="other"), user_domain=moved(DOMAIN, id="other"))
-    await world.change(stranger, client(cross_domain=True))
+    in_other_domain = access(*ALL, user=moved(access().user, domain_id="other"), user_domain=moved(DOMAIN, id="other"))
+    await world.change(in_other_domain, client(cross_domain=True))
     scope = issued.claims.openstack_context.model_dump() | {"user_domain_id": "other"}
     assert await world.roles_of(await resigned(world, issued, openstack_context=scope)) is INVALID
 

@@ -140,15 +140,18 @@ SLOTS = {
     ),
     "any secret, if no value is stored": (secrets("MANAGED", *full(OLD)), ["old"]),
     "the stored value as a last resort, for a push": (secrets("DECLARED", *full(MINE), **PUSH), ["mine"]),
-    "a stranger before the stored value": (secrets("DECLARED", *full(MINE, OTHER), **PUSH), ["other"]),
-    "a stranger before a copy of the declared value": (secrets("DECLARED", *full(FIRST, OTHER), **PUSH), ["other"]),
+    "an unknown secret before the stored value": (secrets("DECLARED", *full(MINE, OTHER), **PUSH), ["other"]),
+    "an unknown secret before a copy of the declared value": (
+        secrets("DECLARED", *full(FIRST, OTHER), **PUSH),
+        ["other"],
+    ),
     "a copy before the stored value": (secrets("DECLARED", *full(MINE, LAST), **PUSH), ["last"]),
     "a copy before the one in use": (secrets("DECLARED", *full(FIRST, LAST), **PUSH, recorded_id="first"), ["last"]),
-    "an expired secret before a stranger": (
+    "an expired secret before an unknown one": (
         secrets("DECLARED", *full(OLD, row("expired", "eeee", 40, expired=True)), **PUSH),
         ["expired"],
     ),
-    "a stranger before the expired one in use": (
+    "an unknown secret before the expired one in use": (
         secrets("DECLARED", *full(row("expired", "eeee", expired=True), OLD), **PUSH, recorded_id="expired"),
         ["old"],
     ),
@@ -165,11 +168,11 @@ SLOTS = {
         secrets("DECLARED", *full(*copies(*"abc"), filler=""), **REPEAT, recorded_id="c"),
         ["b"],
     ),
-    "a stranger, if no copy is in between": (
+    "an unknown secret, if no copy is in between": (
         secrets("DECLARED", *full(*copies(*"ab"), OTHER, filler=""), **REPEAT, recorded_id="b"),
         ["other"],
     ),
-    "a stranger, if the copies may be the stored value": (
+    "an unknown secret, if the copies may be the stored value": (
         secrets(
             "DECLARED",
             *full(*copies(*"abc"), OTHER, filler=""),
@@ -178,7 +181,7 @@ SLOTS = {
         ),
         ["other"],
     ),
-    "a stranger, if another value is stored": (
+    "an unknown secret, if another value is stored": (
         secrets("DECLARED", *full(MINE, OTHER), **REPEAT | {"stored": STORED}),
         ["other"],
     ),
