@@ -1,6 +1,8 @@
 """The verdicts of a Keystone and an ExternalKeystone. Each `settle` is a newly started operator."""
 
+import json
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
 import pytest
 from aiohttp import web
@@ -14,6 +16,7 @@ from moorage.core.meta import Key
 from moorage.http.sessions import Sessions
 from moorage.keystone.service import KIND, checks
 from moorage.kube.resources import DEPLOYMENTS, JOBS
+from moorage.openstack.identity.client import Tokens
 from moorage.openstack.public_endpoint import public_endpoint_probe
 
 pytestmark = pytest.mark.slow
@@ -81,6 +84,45 @@ async def test_refused_password_is_sent_once_under_a_lockout_policy(env):
 
     assert await verdict(env) == ("Failing", "AdminLoginRefused")
     assert env.cloud.count()["login"] == 1
+
+
+@pytest.fixture
+def lasting_tokens(monkeypatch):
+    """The checks keep their token, as in an operator that is not restarted."""
+    tokens = Tokens(lambda: datetime.now(UTC))
+    monkeypatch.setattr("moorage.keystone.service.observe.Tokens", lambda _now: tokens)
+    monkeypatch.setattr(checks, "tokens_of", lambda _ctx: tokens)
+
+
+NO_PASSWORDS = json.dumps({"error": {"code": 401, "identity": {"methods": ["token"]}}})
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "reason"),
+    [(401, NO_PASSWORDS, "PasswordLoginDisabled"), (401, "", "AdminLoginRefused"), (500, "", "APIFailing")],
+    ids=["method", "refusal", "crash"],
+)
+async def test_token_from_before_a_rollout_hides_no_failing_login(lasting_tokens, env, status, body, reason):
+    env.cloud.fail("POST /v3/auth/tokens", status, body=body, times=-1)
+    await env.edit("keystone", KIND.resource, extraConfig={"auth": {"methods": "token"}})
+
+    assert await verdict(env) == ("Failing", reason)
+
+
+async def test_token_is_reused_long_after_a_rollout(lasting_tokens, env, monkeypatch):
+    monkeypatch.setattr(checks, "_progress", lambda _deployment: {"lastUpdateTime": "2020-01-01T00:00:00Z"})
+    env.cloud.requests.clear()
+
+    assert (await verdict(env), env.cloud.count()["login"]) == (("Working", "ChecksPass"), 0)
+
+
+async def test_disabled_method_is_retried_under_a_lockout_policy(env):
+    await env.edit("keystone", KIND.resource, extraConfig={"security_compliance": {"lockout_failure_attempts": "3"}})
+    env.cloud.fail("POST /v3/auth/tokens", 401, body=NO_PASSWORDS, times=-1)
+    await env.settle()
+
+    env.cloud.failures.clear()
+    assert await verdict(env) == ("Working", "ChecksPass")
 
 
 async def test_recreate_rollout_does_not_fail(env, monkeypatch):

@@ -1,4 +1,4 @@
-"""A password that changes through Keystone's API does not make the operator lock the account."""
+"""The operator reports a refused login of the administrator, and does not lock the account."""
 
 from asyncio import to_thread
 
@@ -54,3 +54,20 @@ async def test_administrator_logs_in_after_restarts_and_a_new_bootstrap(moorage_
         await api.until(KEYSTONE, "keystone", lambda obj: health_of(obj).verdict == "Working", limit=60)
         await api.until(BACKEND, "second", holds("Ready"), limit=60)
         assert (await api.login("admin", "replacement", domain="Default")).status == 201
+
+
+async def test_keystone_without_password_logins_fails_until_the_edit_is_reverted(moorage_up):
+    documents = example.manifests(moorage_up.directory)
+    options = example.QUICK["extraConfig"] | {"security_compliance": {"lockout_failure_attempts": "3"}}
+    example.of_kind(documents, "Keystone")["spec"] |= example.QUICK | {"extraConfig": options}
+
+    async with cloud(moorage_up.kubeconfig) as api:
+        await api.apply(documents)
+        await api.ready(example.BACKEND)
+
+        for auth, verdict, status in (({"methods": "external,token"}, "Failing", 401), (None, "Working", 201)):
+            await api.client.patch(KEYSTONE, api.key("keystone"), {"spec": {"extraConfig": {"auth": auth}}})
+            for resource, name in ((KEYSTONE, "keystone"), (BACKEND, example.BACKEND)):
+                await api.until(resource, name, lambda obj, wanted=verdict: health_of(obj).verdict == wanted, limit=180)
+
+            assert (await api.login("admin", example.ADMIN_PASSWORD, domain="Default")).status == status

@@ -46,6 +46,10 @@ class Unauthorized(IdentityError):
     code = "identity_unauthorized"
 
 
+class MethodDisabled(Unauthorized):
+    """401 because `[auth] methods` lacks the login's method. Keystone has not checked the credential."""
+
+
 class Forbidden(IdentityError):
     """403, for example when deleting an enabled domain."""
 
@@ -94,6 +98,9 @@ def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> Id
     """
     kind = _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
     error = body.get("error") if isinstance(body, Mapping) else None
+    if status == 401 and isinstance(error, Mapping) and "methods" in (error.get("identity") or ()):
+        kind = MethodDisabled
+
     message = redact(str(error.get("message") or ""), secrets) if isinstance(error, Mapping) else ""
     built = kind(
         request, f"Keystone answered {status}: {message}" if message else f"Keystone answered {status}", status

@@ -188,6 +188,10 @@ class Caller:
     async def own_token(self) -> SecretText:
         return (await self._token()).text
 
+    async def confirm_login(self, since: datetime) -> None:
+        """Log in, unless that has succeeded since this time. If it fails, other requests keep using the old token."""
+        await self._tokens.get(self._login, self._log_in, since)
+
     async def _token(self) -> Token:
         return await self._tokens.get(self._login, self._log_in)
 

@@ -8,18 +8,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
-from .errors import Unauthorized
+from .errors import MethodDisabled, Unauthorized
 
 MARGIN: Final = timedelta(seconds=60)
 """A token this close to expiry is not used."""
 REFUSAL: Final = timedelta(seconds=30)
 """Delay before a rejected login is retried."""
+_EARLIEST: Final = datetime.min.replace(tzinfo=UTC)
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +60,7 @@ class Token:
 @dataclass
 class _Slot:
     token: Token | None = None
+    fetched_at: datetime = _EARLIEST
     refused: tuple[datetime, Unauthorized] | None = None
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -71,28 +73,31 @@ class Tokens:
         self._refusal = refusal
         self._slots: dict[Login, _Slot] = {}
 
-    async def get(self, login: Login, fetch: Callable[[], Awaitable[Token]]) -> Token:
-        """Return a valid token, fetching one if needed. A recent rejection is raised again."""
+    async def get(self, login: Login, fetch: Callable[[], Awaitable[Token]], since: datetime = _EARLIEST) -> Token:
+        """Return a valid token that is no older than `since`, or fetch one. A recent rejection is raised again."""
         slot = self._slots.get(login)
         if slot is None:
             slot = self._slots[login] = _Slot()
 
-        if (token := self._valid(slot)) is not None:
+        if (token := self._valid(slot, since)) is not None:
             return token
 
         async with slot.lock:
-            if (token := self._valid(slot)) is not None:
+            if (token := self._valid(slot, since)) is not None:
                 return token
             if slot.refused is not None and (slot.refused[0] > self._now() or not login.retry_rejected):
                 raise slot.refused[1].with_traceback(None)  # or each repeat would lengthen it
 
             try:
                 slot.token = await fetch()
+            except MethodDisabled:  # it locks no account, and must end as soon as the method is enabled again
+                raise
             except Unauthorized as error:
                 slot.refused = (self._now() + self._refusal, error)
                 raise
 
             slot.refused = None
+            slot.fetched_at = self._now()
             self._forget_others(login)
             return slot.token
 
@@ -106,8 +111,10 @@ class Tokens:
         error = Unauthorized("login at Keystone", "Keystone rejected this password, so it is not sent again", 401)
         self._slots.setdefault(login, _Slot()).refused = (self._now() + self._refusal, error)
 
-    def _valid(self, slot: _Slot) -> Token | None:
-        return slot.token if slot.token is not None and slot.token.expires - MARGIN > self._now() else None
+    def _valid(self, slot: _Slot, since: datetime) -> Token | None:
+        if slot.token is None or slot.fetched_at < since:
+            return None
+        return slot.token if slot.token.expires - MARGIN > self._now() else None
 
     def drop(self, login: Login, token: Token) -> None:
         """Forget a rejected token, unless it was already replaced."""

@@ -39,6 +39,13 @@ def test_refused_administrator_leaves_the_backends_unknown(reason):
     assert checks_of(state, ())[0].reason == "KeystoneNotAsked"
 
 
+@pytest.mark.parametrize(("case", "reasons"), [({}, ["KeystoneFailing"]), ({"type": "OIDC"}, [])])
+def test_disabled_password_login_fails_only_directories(case, reasons):
+    health = replace(FAILING, reason="PasswordLoginDisabled")
+
+    assert failures(replace(snapshot(case), keystone_health=health)) == reasons
+
+
 def test_keystone_failure_and_recovery_enqueue():
     before = {"metadata": {"name": "keystone", "uid": "1", "generation": 1}, "spec": {}}
     after = before | {"status": {"health": FAILING.to_wire()}}

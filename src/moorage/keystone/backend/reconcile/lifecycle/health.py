@@ -20,7 +20,8 @@ def checks_of(state: BackendState, own: Iterable[Check]) -> tuple[Check, ...]:
 
 def _keystone_failure(state: BackendState) -> Iterator[Check]:
     health = state.keystone_health
-    if health.is_failing and health.reason in _ADMINISTRATOR_REFUSED:
+    spares_sign_on = health.reason == "PasswordLoginDisabled" and state.served.spec.type != "LDAP"
+    if health.is_failing and (health.reason in _ADMINISTRATOR_REFUSED or spares_sign_on):
         message = f"{state.served.spec.keystone_ref.label} cannot be queried: {health.message}"
         yield Check("Keystone", Result.UNTESTABLE, "KeystoneNotAsked", message, next_command=health.next_command)
     elif health.is_failing:
