@@ -4,6 +4,7 @@ from copy import deepcopy
 
 import pytest
 from tests.keystone.clouds import open_cloud
+from tests.keystone.roles import group
 from tests.keystone.stub_provider import StubProvider
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
@@ -192,3 +193,23 @@ async def test_deleted_role_fails_and_holds_no_repair(env):
     assert await declare(env, rule(env, **project("membr"))) is None
     assert await declare(env, rule(env)) is None
     assert await verdict(env) == "Working"
+
+
+@pytest.mark.parametrize("env", ["Keystone", "ExternalKeystone"], indirect=True)
+async def test_misspelt_group_keeps_its_roles_until_forced(env):
+    for typo in ("staf", "stuff"):
+        change = await declare(env, rule(env), groups=[group(typo, "member")])
+        assert env.cloud.federated.granted() == {("staff", "member", "")}
+        assert (change.cause, await env.reason("MappingsReady", "staff")) == ("SuspectedTypo", "ChangeHeldBack")
+    assert [item["name"] for item in env.cloud.federated.groups.values()] == ["staff"]
+
+    assert await force(env, change.revision) is None
+    assert env.cloud.federated.granted() == {("stuff", "member", "")}
+
+
+async def test_renamed_group_keeps_its_roles_while_its_rule_is_held(env):
+    await declare(env, rule(env, group={"name": "taem", "domain": OWN}), groups=[group("team", "member")])
+    assert env.cloud.federated.granted() == {("staff", "member", "")}
+
+    assert await declare(env, rule(env, group={"name": "team", "domain": OWN})) is None
+    assert env.cloud.federated.granted() == {("team", "member", "")}

@@ -1,0 +1,104 @@
+"""Keep a group's roles while an edit moves them from a group that a rule names to a new one that no rule names.
+
+The backend creates every declared group, so only the rules can show that such a name is misspelt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from difflib import get_close_matches
+
+from moorage.core.digest import json_digest
+from moorage.core.edits import HeldChange, is_forced
+from moorage.keystone.backend.reconcile.roles.record import recorded_groups
+from moorage.keystone.backend.rollout.identity_gate import accepted_backend
+from moorage.keystone.backend.rollout.removals import with_fields
+from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
+from moorage.keystone.mapping.references import references_in
+from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.federation import FederationGroup
+
+from .state import FederationState
+
+
+def with_mapped_groups(state: FederationState) -> FederationState:
+    """The new group is not created, and the old one keeps only the moved roles. Other edits go ahead."""
+    replaced = _replaced_groups(state)
+    if not replaced or state.served.spec.groups != state.declared.spec.groups:
+        return state
+
+    groups = _groups(state.declared)
+    for name, old in replaced.items():
+        remaining = groups.get(old.name)
+        moved = (_roles(groups.pop(name)) & _roles(old)) - _roles(remaining)
+
+        lists = {}
+        for field in ("role_assignments", "extra_role_assignments"):
+            kept = [role for role in getattr(old, field) or () if role in moved]
+            lists[field] = (*(getattr(remaining, field, None) or ()), *kept) or None
+        groups[old.name] = (remaining or old).model_copy(update=lists)
+
+    return replace(state, served=with_fields(state.served, groups=tuple(groups.values())))
+
+
+def held_groups(state: FederationState) -> HeldChange | None:
+    """A group that a declared rule names is no typo. It only waits until that rule is in effect."""
+    named = set(_mapped_names(state.declared))
+    typos = [f"{old.name!r} to {name!r}" for name, old in _replaced_groups(state).items() if name not in named]
+    if not typos:
+        return None
+
+    message = (
+        f"spec.groups moves roles from group {', '.join(typos)}, but the mapping rules name only the old group. Until"
+        " the two agree, the old access remains"
+    )
+    return HeldChange(SUSPECTED_TYPO, _revision(state), message, ("spec.groups", "spec.mappings"))
+
+
+def _replaced_groups(state: FederationState) -> dict[str, FederationGroup]:
+    """Return the accepted groups whose members would lose roles, by the names of the groups that would get them."""
+    accepted = accepted_backend(state.declared)
+    if accepted is None:
+        return {}
+
+    before = _groups(accepted)
+    after = _groups(state.declared)
+    mapped = set(_mapped_names(state.served))
+
+    replaced = {}
+    for name in sorted(after.keys() - before.keys() - mapped):
+        sources = [old for old in before if (_roles(before[old]) - _roles(after.get(old))) & _roles(after[name])]
+        for closest in get_close_matches(name, sources, n=1, cutoff=0):
+            if closest.casefold() in map(str.casefold, mapped):  # MySQL ignores the letter case
+                replaced[name] = before[closest]
+
+    return {} if replaced and is_forced(state.declared.metadata.annotations, _revision(state)) else replaced
+
+
+def _mapped_names(backend: KeystoneIdentityBackend) -> Iterator[str]:
+    """Yield the domain's groups that the rules name: literally, by ID, or in the whitelist of a claim."""
+    own_domain = (backend.spec.domain.name, backend.status.domain_id)
+    names = {group.id: group.name for group in recorded_groups(backend)}
+
+    for rule in keystone_rules(backend.spec.mappings):
+        yield from (name for remote in rule["remote"] for name in remote.get("whitelist", ()))
+
+        for group in (item for item in references_in(rule["local"]) if item.kind == "group"):
+            if group.id in names:
+                yield names[group.id]
+            elif group.domain and group.domain.label in own_domain:
+                yield group.name
+
+
+def _groups(backend: KeystoneIdentityBackend) -> dict[str, FederationGroup]:
+    return {group.name: group for group in backend.spec.groups or ()}
+
+
+def _roles(group: FederationGroup | None) -> set[object]:
+    return {*(group.role_assignments or ()), *(group.extra_role_assignments or ())} if group else set()
+
+
+def _revision(state: FederationState) -> str:
+    return f"groups-{json_digest([group.to_wire() for group in state.declared.spec.groups or ()])[:8]}"
