@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from moorage.keystone.types.backend import Spec
@@ -84,6 +85,16 @@ def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
         role_domain=item.role_domain or "",
         is_extra=True,
     )
+
+
+def lost_roles_warnings(old: Spec, new: Spec) -> Iterator[str]:
+    """Warn if an edit leaves no role at all. An empty list is deliberate, while a missing one may be a lost line."""
+    if not assignments_of(old) or assignments_of(new):
+        return
+
+    has_empty_lists = all(() in (group.role_assignments, group.extra_role_assignments) for group in new.groups or ())
+    if new.groups is None or not has_empty_lists:
+        yield "spec.groups: no role is left, so all members lose their access; if you mean that, write groups: []"
 
 
 def narrowed_groups(accepted: Spec, declared: Spec) -> tuple[FederationGroup, ...] | None:
