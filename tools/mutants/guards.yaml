@@ -22,11 +22,11 @@ moorage/openstack/trial/run.py:
 moorage/keystone/backend/reconcile/roles/ownership.py:
   tests: [tests/keystone/backend/reconcile/test_ownership_rules.py]
 moorage/keystone/backend/reconcile/roles/protection.py:
-  tests: [tests/keystone/backend/reconcile/test_protected_roles.py]
-  equivalent:
-    - reason: The value is only a key that tells the two scopes apart.
-      mutants:
-        - "protected_of: access = (grant.role, grant.scope == SYSTEM) -> access = (grant.role, grant.scope != SYSTEM)"
+  tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py]
+moorage/keystone/backend/reconcile/federation/group_gate.py:
+  tests: [tests/keystone/backend/reconcile/test_group_gate.py]
+moorage/openstack/identity/administrators.py:
+  tests: [tests/keystone/offboarding/test_guards.py, tests/keystone/test_successors.py]
 
 # Plan enforcement
 moorage/app/state/approval.py:
@@ -36,7 +36,7 @@ moorage/app/state/writing.py:
 
 # Offboarding
 moorage/keystone/offboarding/guards.py:
-  tests: [tests/keystone/offboarding/test_guards.py]
+  tests: [tests/keystone/offboarding/test_guards.py, tests/keystone/test_successors.py]
   equivalent:
     - reason: The caller treats None like False.
       mutants:

@@ -1,5 +1,6 @@
 """`roleOwnership: All` on a hand-run Keystone that has `list_limit` set. Logins judge each step."""
 
+import socket
 import subprocess
 from dataclasses import dataclass
 from urllib.parse import urlencode
@@ -10,7 +11,7 @@ from demos.cloud_in_use import CloudCommands
 from tests.real.cloud_in_use import GROUP, SCOPE, CloudInUse, cloud_in_use
 from tests.real.existing_cloud import ADMIN_PROJECT, CLOUD
 
-from moorage.keystone.types.backend import ADOPT
+from moorage.keystone.types.backend import ADOPT, RECLAIM
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 
@@ -37,6 +38,12 @@ def create(cloud, kind, **fields):
 def assignment_paths(cloud):
     listed = cloud.admin("GET", "/role_assignments")["role_assignments"]
     return {item["links"]["assignment"].partition("/v3")[2] for item in listed}
+
+
+def expire_cache(cloud):
+    with socket.create_connection(("127.0.0.1", cloud.memcached_port)) as connection:
+        connection.sendall(b"flush_all\r\n")
+        assert connection.recv(16) == b"OK\r\n"
 
 
 @dataclass
@@ -294,3 +301,57 @@ def test_more_projects_than_list_limit(site):
     site.apply()
 
     assert all(site.roles(project(name)) for name in PROJECTS)
+
+
+@pytest.mark.acceptance
+def test_lost_list_of_groups_is_warned_about(site):
+    site.grant("project/p0")
+    site.import_backends("corp")
+    site.apply()
+
+    site.declare(groups=None)
+
+    assert "spec.groups: no role is left" in site.apply()
+    assert not site.roles(project("p0"))
+
+
+@pytest.mark.acceptance
+def test_import_after_purged_ids_changes_no_access(site):
+    site.grant("project/p0", "admin")
+    site.cloud.manage("mapping_purge", "--domain-name", "corp")
+    expire_cache(site.cloud)
+
+    site.import_backends("corp")
+    assert "roleOwnership" not in (site.folder / "manifests/corp.yaml").read_text()
+    site.apply()
+
+    site.declare(roleOwnership="All")
+    for shown in ("shown by ID", f"'{GROUP}' on project 'p0' of domain 'Default'"):
+        assert shown in site.apply(status=1)
+        assert "admin" in site.roles(project("p0"))  # the login restores the group's ID
+
+
+@pytest.mark.acceptance
+def test_misspelt_local_group_keeps_its_roles(site):
+    site.import_backends("acme")
+    site.apply()
+
+    roles = [{"role": "member", "project": {"name": "research", "domainName": "Default"}}]
+    site.declare("acme", groups=[{"name": "stafff", "roleAssignments": roles}])
+
+    assert site.apply(status=1).count("error:") == 1
+    assert "SuspectedTypo" in (site.folder / "state.json").read_text()
+    assert "member" in site.roles(SCOPE, "acme")
+
+
+@pytest.mark.acceptance
+def test_reclaimed_domain_is_held(site):
+    site.import_backends("acme")
+    site.declare("acme", groups=None, domain={"mode": "Manage"}, onDelete="Release")
+    assert "DomainAlreadyExists" in site.apply(status=1)
+
+    site.edit("acme.yaml", {"metadata": {"annotations": {RECLAIM: id_of(site.cloud, "domain", name="acme")}}})
+
+    site.apply(status=1)
+    assert "RevokesRoles" in (site.folder / "state.json").read_text()
+    assert "member" in site.roles(SCOPE, "acme")

@@ -62,7 +62,7 @@ class Federated:
             web.get("/v3/roles", self._list_roles), web.post("/v3/roles", self._post_role),
             web.delete("/v3/roles/{id}", self._delete_role),
             web.get("/v3/projects", self._list_projects), web.post("/v3/projects", self._post_project),
-            web.get("/v3/role_assignments", self._list_grants),
+            web.get("/v3/role_assignments", self._list_grants), web.get("/v3/role_inferences", self._list_inferences),
             web.put(grant, self._put_grant), web.delete(grant, self._delete_grant),
             *(web.put(path, self._put_grant) for path in others),
             *(web.delete(path, self._delete_grant) for path in others),
@@ -279,6 +279,9 @@ class Federated:
         desired = request.query.get("domain_id")
         found = [item for item in _filtered(self.roles, request, "name") if item["domain_id"] == desired]
         return web.json_response({"roles": found, "links": {"next": None}})
+
+    async def _list_inferences(self, _: web.Request) -> web.Response:
+        return web.json_response({"role_inferences": [{"prior_role": {"id": "unused"}, "implies": []}]})
 
     async def _post_role(self, request: web.Request) -> web.Response:
         return self._post(self.roles, "role", {"domain_id": None, **(await request.json())["role"]})

@@ -8,7 +8,7 @@ from tests.fakes.keystone.permissive import DEFAULT, rule
 from moorage.cli.keystone.audit import command
 from moorage.keystone.audit.checks import find_faults
 from moorage.keystone.audit.findings import KINDS
-from moorage.keystone.audit.snapshot import Collection, GroupRef, Snapshot
+from moorage.keystone.audit.snapshot import Collection, FederatedUser, GroupRef, Snapshot
 from moorage.openstack.audit.findings import SEVERITIES
 
 ACTIVE_DIRECTORY = {"user_enabled_attribute": "userAccountControl", "user_enabled_mask": 2, "user_enabled_default": 512}
@@ -171,3 +171,20 @@ def test_only_the_sidecars_headers_are_trusted(origin, attribute, claim, is_repo
     )
 
     assert ("rule-trusts-headers" in found) is is_reported
+
+
+@pytest.mark.parametrize(
+    ("id", "role", "federated", "expected"),
+    [
+        ("a" * 64, "admin", {}, ["directory-user-has-admin"]),
+        ("a" * 64, "member", {}, []),
+        ("a" * 32, "admin", {}, []),
+        ("a" * 64, "admin", {"a" * 64: FederatedUser()}, []),
+    ],
+    ids=["administrator", "member", "local user", "federated user"],
+)
+def test_direct_role_of_a_directory_user(id, role, federated, expected):
+    user = {"id": id, "name": "ann", "domain": {"id": "c"}}
+    assignment = {"user": user, "role": {"id": role, "name": role}, "scope": {"system": {"all": True}}}
+
+    assert ids(assignments=[assignment], federated_users=federated) == expected

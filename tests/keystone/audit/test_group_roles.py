@@ -50,7 +50,7 @@ def test_every_kind_is_imported(fake, run, tmp_path):
 
     spec = specs(tmp_path / "out")["corp"]
     (group,) = spec["groups"]
-    assert spec["roleOwnership"] == "All"
+    assert list(spec.items())[-1] == ("roleOwnership", "All")  # a file that is cut short loses it first
     assert group["roleAssignments"] == [{"role": "member", "domain": True}, {"role": "member", "project": LAB}]
     assert group["extraRoleAssignments"] == [
         {"role": "member", "domainName": "Default"},
@@ -60,6 +60,14 @@ def test_every_kind_is_imported(fake, run, tmp_path):
     ]
     assert "- {role: member, system: true}\n" in (tmp_path / "out/corp.yaml").read_text()
     assert fill_in_and_lint(tmp_path / "out").returncode == 0
+
+
+def test_group_that_is_not_found_prevents_ownership(fake, run, tmp_path):
+    purged = assignment(project(), id="b" * 64, name="", domain={"id": "", "name": ""})
+    fake.assignments = [assignment(project(), id="a" * 64), purged]
+
+    assert "not imported: roleOwnership" in run("--out", "out").stderr
+    assert specs(tmp_path / "out")["corp"].keys() & {"groups", "roleOwnership"} == {"groups"}
 
 
 def test_long_list_continues_in_extra_assignments(fake, run, tmp_path):

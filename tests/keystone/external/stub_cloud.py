@@ -141,8 +141,10 @@ class StubCloud(StubKeystone):
             ]
         return web.json_response({"users": [u for u in users if request.query.get("name") in (None, u["name"])]})
 
-    async def _members(self, _request):
-        return web.json_response({"users": [{"id": "1" * 64, "name": USER, "enabled": self.enabled}]})
+    async def _members(self, request):
+        domain = self.federated.groups.get(request.match_info["id"], {}).get("domain_id")
+        user = {"id": "1" * 64, "name": USER, "enabled": self.enabled, "domain_id": domain}
+        return web.json_response({"users": [user]})
 
     async def _groups_of_user(self, _request):
         return web.json_response({"groups": [{"id": id} for id in self.memberships]})

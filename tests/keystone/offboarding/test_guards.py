@@ -1,86 +1,13 @@
 """Offboarding refuses the caller, the last administrator and service accounts, also when it cannot rule them out."""
 
-from dataclasses import replace
-from types import SimpleNamespace
-
 import pytest
+from tests.keystone.offboarding.small_cloud import DOMAIN, LAB, SERVICES, SYSTEM, Api, id_of, user, why_refused
 
-from moorage.keystone.audit.api import Listing
 from moorage.keystone.offboarding.accounts import read_account
-from moorage.keystone.offboarding.guards import refusal
 from moorage.keystone.offboarding.model import Source
 from moorage.keystone.offboarding.reader import Reader
 from moorage.keystone.offboarding.roles import read_roles
 from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles
-from moorage.openstack.identity.errors import Forbidden
-
-SYSTEM = ("system", "all")
-LAB, CLOSED, SERVICES = (("project", name) for name in ("lab", "closed", "Services"))
-DOMAIN = ("domain", "default")
-IMPLIED = {"owner": "manager", "manager": "admin", "agent": "service", "member": "reader"}
-
-
-def id_of(name):
-    """A local user's ID, unless the name says otherwise."""
-    return name if name.startswith("ldap-") else name.encode().hex().rjust(32, "0")[-32:]
-
-
-def user(name, *roles, groups=(), **fields):
-    """Each role is a name and a scope."""
-    return {"id": id_of(name), "name": name, "domain_id": "default", "roles": roles, "groups": groups, **fields}
-
-
-class Api:
-    """A Keystone with these users. The domain and the project `closed` are disabled."""
-
-    def __init__(self, *users, groups=None, unreadable=(), **token):
-        self.users = {item["id"]: item for item in (user("caller"), *users)}
-        self.groups = groups or {}
-        self.unreadable = unreadable
-        self.read_users = []
-        defaults = {"user_id": id_of("caller"), "trust_scoped": False, "domain_scoped": False}
-        self.access = SimpleNamespace(**defaults | token)
-
-    def get(self, path):
-        _, collection, id, *_ = path.split("/")
-        if collection == "users":
-            self.read_users.append(id)
-            return {"user": self.users[id]}
-
-        assert collection in ("domains", "projects")
-        return {collection[:-1]: {"enabled": False} if id == "closed" else {}}
-
-    def read_list(self, path, collection, query):
-        if path in self.unreadable:
-            raise Forbidden(path, "forbidden")
-        return Listing(self._list(path.split("/")[1:], query), is_complete=True)
-
-    def _list(self, path, query):
-        match path:
-            case ["roles"]:
-                return [{"id": name, "name": name.title()} for name in ("admin", "service", *IMPLIED)]
-            case ["role_inferences"]:
-                return [{"prior_role": {"id": prior}, "implies": [{"id": role}]} for prior, role in IMPLIED.items()]
-            case ["users", id, "groups"]:
-                return [{"id": name, "name": name} for name in self.users[id]["groups"]]
-            case ["groups", name, "users"]:
-                return [item for item in self.users.values() if name in item["groups"]]
-
-        held = [("user", id, item["roles"]) for id, item in self.users.items()]
-        held += [("group", name, roles) for name, roles in self.groups.items()]
-        assignments = [
-            {actor: {"id": id}, "role": {"id": role, "name": role}, "scope": {kind: {"id": target, "name": target}}}
-            for actor, id, roles in held
-            for role, (kind, target) in roles
-        ]
-        [(key, id)] = [item for item in query.items() if item[0].endswith(".id")]
-        return [item for item in assignments if item.get(key.removesuffix(".id"), {}).get("id") == id]
-
-
-def why_refused(api, name="leaver", allow_service_account=False, **changes):
-    account = replace(read_account(api, id_of(name)), **changes)
-    refused = refusal(api, account, allow_service_account=allow_service_account)
-    return str(refused) if refused else ""
 
 
 def assert_verdict(found, expected):
@@ -90,38 +17,6 @@ def assert_verdict(found, expected):
 ALLOWED = ""
 ADMIN = ("admin", SYSTEM)
 LAST = "is the last administrator with system scope"
-SUCCESSORS = {
-    "nobody": (SYSTEM, [], LAST),
-    "the caller": (SYSTEM, [user("caller", ADMIN)], ALLOWED),
-    "a person": (SYSTEM, [user("next", ADMIN)], ALLOWED),
-    "a person whose role implies admin": (SYSTEM, [user("next", ("owner", SYSTEM))], ALLOWED),
-    "a member of a group": (SYSTEM, [user("next", groups=["admins"])], ALLOWED),
-    "a person with another role": (SYSTEM, [user("caller", ("member", SYSTEM))], LAST),
-    "a disabled person": (SYSTEM, [user("next", ADMIN, enabled=False)], LAST),
-    "a person in a disabled domain": (SYSTEM, [user("next", ADMIN, domain_id="closed")], LAST),
-    "a service account": (SYSTEM, [user("next", ADMIN, ("service", LAB))], LAST),
-    "one among several that do not count": (
-        SYSTEM,
-        [user("tenant", ("admin", LAB)), user("former", ADMIN, enabled=False), user("next", ADMIN)],
-        ALLOWED,
-    ),
-    "a project's administrator, for the system": (SYSTEM, [user("caller", ("admin", LAB))], LAST),
-    "the system's administrator, for a project": (LAB, [user("next", ADMIN)], ALLOWED),
-    "a project's administrator, for a project": (LAB, [user("next", ("admin", LAB))], ALLOWED),
-    "the administrator of a disabled project": (LAB, [user("next", ("admin", CLOSED))], "with project scope"),
-    "a domain's administrator, for a project": (LAB, [user("next", ("admin", DOMAIN))], "with project scope"),
-    "a domain's administrator, for a domain": (DOMAIN, [user("next", ("admin", DOMAIN))], ALLOWED),
-    "nobody, for a domain": (DOMAIN, [], "with domain scope"),
-}
-
-
-@pytest.mark.parametrize(("scope", "others", "expected"), SUCCESSORS.values(), ids=SUCCESSORS)
-def test_administrator_is_replaced_by(scope, others, expected):
-    api = Api(user("leaver", ("admin", scope)), *others, groups={"admins": [ADMIN]})
-
-    assert_verdict(why_refused(api, allow_service_account=True), expected)
-
-
 LEAVERS = {
     "a member": (user("leaver", ("member", LAB)), {}, ALLOWED),
     "a user without roles": (user("leaver"), {}, ALLOWED),

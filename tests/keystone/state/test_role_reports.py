@@ -84,6 +84,29 @@ async def test_users_role_is_a_warning(site, backend):
         assert (await site.change(command)).count("UserRolesFound") == 1
 
 
+async def test_lost_list_of_groups_is_a_warning(site, backend):
+    await site.apply(backend("member"))
+    site.declare(merge_patch(backend("member"), {"spec": {"groups": None}}))
+
+    [warning] = json.loads(await site.change("plan", "-o", "json", status=None))["warnings"]
+    assert "spec.groups:" in warning
+
+
+async def test_role_on_a_deleted_project_is_no_change(site):
+    cloud = site.cloud.federated
+    project = cloud.project("lab", "default")
+    roles = [{"role": "member", "project": {"name": "lab", "domainName": "Default"}}]
+    await site.apply(merge_patch(directory(), {"spec": {"groups": [{"name": "staff", "roleAssignments": roles}]}}))
+
+    del cloud.projects[project]
+    cloud.grants.clear()
+    cloud.project("lab", "default")
+
+    assert "CUTS ACCESS" not in await site.change("apply", "--yes")
+    assert site.roles == {"member"}
+    assert project not in str(json.loads(site.state.read_text())["backends"])
+
+
 async def test_plan_of_a_release_says_that_access_stays(site):
     await site.apply(merge_patch(directory("member"), {"spec": {"onDelete": "Release"}}))
 

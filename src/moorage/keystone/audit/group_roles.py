@@ -8,6 +8,7 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
 from moorage.keystone.importing.result import Imported
+from moorage.openstack.identity.directory import may_hide_groups
 
 from .snapshot import Snapshot
 
@@ -27,9 +28,15 @@ def declare(snapshot: Snapshot, result: Imported) -> None:
         if group.get("domain", {}).get("name") == result.domain:
             by_group[group["name"], group["id"]].append(_entry(assignment))
 
-    result.spec["roleOwnership"] = "All"
     if by_group:
         result.spec["groups"] = [_group(name, by_group[name, id], result.domain) for name, id in sorted(by_group)]
+
+    has_unresolved_group = any(item.get("group", {}).get("name") == "" for item in snapshot.assignments)
+    if has_unresolved_group and may_hide_groups(id for _, id in by_group):
+        why = "a group that Keystone cannot find has roles, and may be this domain's; see assignment-actor-missing"
+        result.left_out.append(f"roleOwnership, so Moorage will not revoke existing roles: {why}")
+    else:
+        result.spec["roleOwnership"] = "All"  # last, so that a file that is cut short loses it before any role
 
 
 def leave_out(result: Imported, why: str) -> None:

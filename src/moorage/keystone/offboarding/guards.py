@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Final
 
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.keystone.audit.api import Api
 from moorage.keystone.audit.snapshot import is_admin_role
+from moorage.openstack.identity.administrators import MAX_CANDIDATES, replacing_scopes, with_implying_roles
 from moorage.openstack.identity.requests import member, quoted
 
 from .accounts import read_account
@@ -17,10 +17,6 @@ from .model import Account, Source
 from .reader import Reader, recording
 from .roles import read_roles, scope_of
 from .service_accounts import is_bootstrap_account, service_evidence
-
-_SCOPES: Final = ("system", "project", "domain")
-"""An administrator is replaced only by one whose scope is the same, or earlier in this list."""
-_MAX_CANDIDATES: Final = 50
 
 
 def refusal(api: Api, account: Account, *, allow_service_account: bool) -> RefusedError | None:
@@ -70,7 +66,7 @@ def _last_administrator(api: Api, account: Account) -> RefusedError | None:
     if not held:
         return None
 
-    scopes = _SCOPES[: min(map(_SCOPES.index, held)) + 1]
+    scopes = replacing_scopes(held)
     if _has_successor(reader, account, role_ids, scopes):
         return None
 
@@ -90,12 +86,7 @@ def _service_role_ids(api: Api) -> set[str]:
 def _role_ids(reader: Reader, matches: Callable[[JsonObject], bool]) -> set[str]:
     """The matching role, and every role that implies it."""
     ids = {role["id"] for role in reader.items("roles", "/roles") if matches(role)}
-    rules = reader.items("implied roles", "/role_inferences")
-    implied = {rule["prior_role"]["id"]: {role["id"] for role in rule["implies"]} for rule in rules}
-
-    while priors := {prior for prior in implied.keys() - ids if implied[prior] & ids}:
-        ids |= priors
-    return ids
+    return with_implying_roles(ids, reader.items("implied roles", "/role_inferences"))
 
 
 def _has_successor(reader: Reader, leaver: Account, role_ids: set[str], scopes: tuple[str, ...]) -> bool:
@@ -103,7 +94,7 @@ def _has_successor(reader: Reader, leaver: Account, role_ids: set[str], scopes: 
     for id in _candidates(reader, role_ids, scopes):
         if id in checked:
             continue
-        if len(checked) > _MAX_CANDIDATES:
+        if len(checked) > MAX_CANDIDATES:
             break
 
         checked.add(id)

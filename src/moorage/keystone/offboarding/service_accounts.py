@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.openstack.identity.access import SERVICE_PROJECTS
+from moorage.openstack.identity.administrators import service_convention
 
 from .model import DEFAULT_DOMAIN_ID, Access, Account, Kind, Source
 
-_DOMAIN_ADMINISTRATORS: Final = ("heat_domain_admin", "magnum_domain_admin")
 _BOOTSTRAP_SCOPES: Final = {("system", "all"), ("project", "admin")}
 
 
@@ -18,12 +17,8 @@ def service_evidence(account: Account, roles: list[Access], service_role_ids: se
         if role.details["roleName"].lower() == "service" or role.details["roleId"] in service_role_ids:
             return f"it has the role {role.description}"
 
-    projects = {role.details["scopeName"].lower() for role in roles if role.details["scope"] == "project"}
-    if projects and projects.issubset(SERVICE_PROJECTS):
-        return "its only project is that of the services"
-    if account.source is Source.LOCAL and account.name in _DOMAIN_ADMINISTRATORS:
-        return "a service manages the users of its own domain under this name"
-    return ""
+    projects = [role.details["scopeName"] for role in roles if role.details["scope"] == "project"]
+    return service_convention(account.name, projects, is_local=account.source is Source.LOCAL)
 
 
 def is_bootstrap_account(account: Account) -> bool:

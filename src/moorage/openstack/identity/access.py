@@ -23,8 +23,6 @@ class Scope:
 
 
 SYSTEM: Final = Scope("system", "all")
-SERVICE_PROJECTS: Final = ("service", "services")
-"""The names that deployment tools give to the project of the service accounts."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final
@@ -46,6 +47,14 @@ def public_user_id(domain_id: str, local_id: str) -> str:
 def is_mapped_id(id: str) -> bool:
     """Whether Keystone derived this user or group ID from one outside its database."""
     return _MAPPED_ID.fullmatch(id) is not None
+
+
+def may_hide_groups(known_ids: Iterable[str]) -> bool:
+    """Whether a domain with these groups may have others that Keystone cannot find by their IDs.
+
+    A directory can omit a group for a while, and its ID mappings can be purged. A local group rules out a directory.
+    """
+    return all(map(is_mapped_id, known_ids))
 
 
 class Directory:

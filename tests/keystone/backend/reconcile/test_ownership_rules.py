@@ -35,16 +35,19 @@ def state(
     revoked=(),
     recorded=(),
     is_compared=True,
+    unresolved=(),
+    is_provisional=False,
+    compared_domain=READY.domain_id,
     **more,
 ):
     """`found` are the undeclared roles that others assigned. The spec declares none, and `recorded` lists former ones."""
     record = {"name": "ops", "id": "ops-id", "grants": [OWN.item.to_wire()] if OWN in recorded else []}
     record |= {"preexisting": [PREEXISTING.item.to_wire()]} if PREEXISTING in recorded else {}
-    status = {"applied": {"groups": [record]}} | ({"ownsRoles": True} if owns else {})
+    status = {"applied": {"groups": [record]}, "domainID": compared_domain} | ({"ownsRoles": True} if owns else {})
     metadata = more.pop("metadata", {})
 
     reasons = {grant_of(READY, entry): f"{entry} stays" for entry in protected}
-    comparison = Comparison(found, reasons, gap) if is_compared else None
+    comparison = Comparison(found, reasons, gap, "", unresolved, is_provisional) if is_compared else None
     roles = Roles(comparison=comparison, revoked=frozenset(grant_of(READY, entry) for entry in revoked))
     backends = {"declared": backend(declared, status, metadata), "served": backend(served, status, metadata)}
     return replace(READY, **backends, roles=roles, **more)
@@ -67,6 +70,16 @@ CASES = {
     "turned on, with only a protected role": (state(BY_HAND, protected=[BY_HAND]), True, [], "RoleProtected"),
     "turned on, before a comparison": (state(is_compared=False, recorded=[OWN]), False, [], None),
     "turned on, with an incomplete comparison": (state(BY_HAND, gap="truncated"), False, [], "RolesNotCompared"),
+    "turned on, with a group that is not found": (state(unresolved=(BY_HAND,)), False, [], HELD),
+    "forced, with a group that is not found": (
+        state(ANOTHER, unresolved=(BY_HAND,), metadata=forced(BY_HAND, ANOTHER)),
+        True,
+        [ANOTHER],
+        None,
+    ),
+    "recorded for another domain": (state(BY_HAND, owns=True, compared_domain="other"), False, [], HELD),
+    "recorded before there was a domain": (state(BY_HAND, owns=True, compared_domain=None), False, [], HELD),
+    "in effect, while Keystone is down": (state(owns=True, is_compared=False, lookup=None), True, [], None),
     "in effect": (state(BY_HAND, owns=True, recorded=[OWN]), True, [OWN, BY_HAND], None),
     "in effect, with an incomplete comparison": (
         state(BY_HAND, owns=True, gap="cut"),
@@ -108,7 +121,14 @@ def test_ownership(given, owns, revoked, reason):
 
 @pytest.mark.parametrize(
     ("given", "patch"),
-    [(state(), {"ownsRoles": True}), (state(**OFF, owns=True), {"ownsRoles": None}), (state(**OFF), {})],
+    [
+        (state(), {"ownsRoles": True}),
+        (state(**OFF, owns=True), {"ownsRoles": None}),
+        (state(**OFF), {}),
+        (state(BY_HAND), {}),
+        (state(is_provisional=True), {}),
+        (state(is_provisional=True, owns=True), {"ownsRoles": True}),
+    ],
 )
 def test_consent_is_recorded_until_ownership_ends(given, patch):
     assert ownership.ownership_status(given) == patch
@@ -121,6 +141,23 @@ def test_hold_lists_what_would_be_revoked_once_all_of_it_is_known():
     assert held.revision == ownership.held_ownership(state(BY_HAND)).revision
     assert ownership.held_ownership(state(BY_HAND, gap="truncated")) is None
     assert ownership.held_ownership(state(is_compared=False)) is None
+
+
+def test_hold_lists_every_role_and_its_condition_stays_within_the_limit():
+    name = "n" * 255
+    found = [Entry(name, "id", AppliedGrant(role=f"{name}{number}", role_id=str(number))) for number in range(100)]
+
+    message = ownership.held_ownership(state(*found)).message
+    assert all(str(entry) in message for entry in found)
+    assert len(ownership.no_undeclared_role_remains(state(*found)).message) < 32768
+
+
+def test_hold_explains_a_group_that_is_not_found():
+    message = ownership.held_ownership(state(unresolved=(BY_HAND,))).message
+
+    assert str(BY_HAND) in message
+    assert "openstack group list" in message
+    assert "openstack group list" not in ownership.held_ownership(state(BY_HAND)).message
 
 
 def test_revision_in_a_users_annotation_survives_an_upgrade():

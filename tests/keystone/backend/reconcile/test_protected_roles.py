@@ -15,20 +15,30 @@ LAB = {"project": {"id": "lab"}}
 OWN = {"project": {"id": "moorage"}}
 BELOW_DOMAIN = {"domain": {"id": "default"}, "OS-INHERIT:inherited_to": "projects"}
 IN_DIRECTORY = "a" * 64
-ON, OFF = {"id": "on", "enabled": True}, {"id": "off", "enabled": False}
+
+
+def account(id, **fields):
+    return {"id": id, "name": id, "domain_id": "default", **fields}
+
+
+PERSON = account("person", enabled=True)
+FORMER = [account(f"former-{number}", enabled=False) for number in range(50)]
 OBJECTS = {
     "/roles/admin": {"role": {"id": "admin", "name": "admin"}},
     "/roles/member": {"role": {"id": "member", "name": "member"}},
     "/roles/local-admin": {"role": {"id": "local-admin", "name": "admin", "domain_id": "corp"}},
     "/projects/lab": {"project": {"id": "lab", "name": "lab", "enabled": True}},
-    "/projects/closed": {"project": {"id": "closed", "name": "closed", "enabled": False}},
-    "/projects/service": {"project": {"id": "service", "name": "Service", "enabled": True}},
-    "/users/person": {"user": {"id": "person", "enabled": True}},
-    "/users/unflagged": {"user": {"id": "unflagged"}},
-    "/users/disabled": {"user": {"id": "disabled", "enabled": False}},
-    "/groups/staff/users": {"users": [OFF, ON]},
-    "/groups/former/users": {"users": [OFF]},
-    "/groups/empty/users": {"users": []},
+    "/roles/service": {"role": {"id": "service", "name": "service"}},
+    "/role_inferences": {"role_inferences": []},
+    "/domains/default": {"domain": {"id": "default", "enabled": True}},
+    "/projects/moorage": {"project": {"id": "moorage", "name": "moorage", "enabled": True}},
+    "/projects/42": {"project": {"id": "42", "name": "Service", "enabled": True}},
+    "/users/person": {"user": PERSON},
+    "/users/person/groups": {"groups": []},
+    "/users/cached": {"user": account("cached")},
+    "/groups/staff/users": {"users": [*FORMER[1:], *FORMER[1:], PERSON]},
+    "/groups/crowd/users": {"users": [*FORMER, PERSON]},
+    "/groups/operators/users": {"users": [account("moorage")]},
     "/users/moorage/groups": {"groups": [{"id": "operators"}]},
 }
 
@@ -85,27 +95,28 @@ async def protected(undeclared, others=(), identity=None):
 
 
 SUCCESSORS = {
-    "nobody": (SYSTEM, [], False),
-    "a user": (SYSTEM, [user("person")], True),
-    "a user whose directory has no enabled flag": (SYSTEM, [user("unflagged")], True),
-    "a disabled user": (SYSTEM, [user("disabled")], False),
+    # test_successors.py has the cases that also apply to offboarding.
     "a deleted user": (SYSTEM, [user("deleted")], False),
-    "a user with another role": (SYSTEM, [user("person", role="member")], False),
-    "a group with an enabled member": (SYSTEM, [group("staff")], True),
-    "a group of disabled users": (SYSTEM, [group("former")], False),
-    "an empty group": (SYSTEM, [group("empty")], False),
+    "a deleted user whom Keystone has cached": (SYSTEM, [user("cached")], False),
     "a deleted group": (SYSTEM, [group("deleted")], False),
-    "a project's administrator, for the system": (SYSTEM, [user("person", LAB)], False),
-    "one among several that do not count": (SYSTEM, [user("person", LAB), user("disabled"), group("staff")], True),
+    "the fiftieth candidate": (SYSTEM, [group("staff")], True),
+    "a later candidate": (SYSTEM, [group("crowd")], False),
+    "a service account, with a truncated list of roles": (
+        SYSTEM,
+        [user("person"), user("person", LAB, "service")],
+        False,
+    ),
+    "the administrator of the services' project": (LAB, [user("person", {"project": {"id": "42"}})], False),
+    "a person whose project was just deleted": (
+        SYSTEM,
+        [user("person"), user("person", {"project": {"id": "x"}})],
+        True,
+    ),
     "a local user, while the directory is down": (
         SYSTEM,
         [user(IN_DIRECTORY), group(IN_DIRECTORY), user("person")],
         True,
     ),
-    "the system's administrator, for a project": (LAB, [user("person")], True),
-    "a project's administrator, for a project": (LAB, [user("person", LAB)], True),
-    "the administrator of a disabled project": (LAB, [user("person", {"project": {"id": "closed"}})], False),
-    "the administrator of the services' project": (LAB, [user("person", {"project": {"id": "service"}})], False),
 }
 
 
@@ -168,13 +179,37 @@ async def test_moorages_own_role_replaces_a_projects_administrator_but_not_the_s
     assert await protected([own, of_project, of_system]) == [own, of_system]
 
 
+async def test_moorages_lesser_role_replaces_no_administrator():
+    undeclared = [MEMBER, group("old", LAB)]
+
+    assert await protected(undeclared) == undeclared
+
+
 async def test_ordinary_removals_need_few_requests():
     idle, own, busy = Identity(), Identity(SYSTEM), Identity()
 
     await protected([], identity=idle)
     await protected([group("operators")], identity=own)
-    await protected([group("old"), group("older")], [group("staff"), user("person")], busy)
+    await protected(
+        [group("old"), group("older")], [group("staff"), *(user("person", on) for on in (SYSTEM, LAB, OWN))], busy
+    )
 
     assert idle.requests == []
     assert own.requests == ["own token", "/users/moorage/groups"]
-    assert busy.requests == ["own token", "/roles/admin", "/users/person"]
+    assert busy.requests == [
+        "own token",
+        *["/roles"] * 3,
+        "/role_inferences",
+        "/users/person",
+        "/domains/default",
+        "/users/person/groups",
+        "/projects/lab",
+    ]
+
+
+async def test_each_candidate_is_examined_once():
+    identity = Identity()
+
+    await protected([group("old", LAB)], [user("cached"), user("cached", LAB)], identity)
+
+    assert identity.requests.count("/users/cached/groups") == 1

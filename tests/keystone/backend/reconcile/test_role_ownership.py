@@ -9,6 +9,7 @@ from tests.keystone.roles import STAFF, declare, granted, group, opened, warning
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
+from moorage.keystone.types.backend import RECLAIM
 from moorage.openstack.identity.client import Identity
 
 pytestmark = pytest.mark.slow
@@ -88,6 +89,80 @@ async def test_turning_it_on_needs_consent_to_exactly_these_roles(env):
 
     await force(env)
     assert (await problem(env), granted(env)) == (None, {STAFF})
+
+
+@pytest.mark.parametrize("type_", ["OIDC", "SAML"])
+async def test_reclaimed_domain_needs_consent(tmp_path, type_):
+    async with opened(tmp_path) as env:
+        env.domain = env.cloud.add("corp")["id"]
+        env.cloud.federated.groups["legacy"] = {"id": "legacy", "name": "legacy", "domain_id": env.domain}
+        earlier = by_hand(env, "legacy", "member")
+        await env.attach("corp", type_)
+        await own(env)
+        assert "ownsRoles" not in (await env.get())["status"]
+
+        await env.edit(annotations={RECLAIM: env.domain})
+        await env.settle()
+
+        assert earlier in env.cloud.federated.grants
+        assert held_change_of(await env.get()).cause == "RevokesRoles"
+
+
+async def test_role_of_a_group_that_is_not_found_needs_consent(env):
+    hidden = by_hand(env, "ops", "member")
+    del env.cloud.federated.groups[hidden[2]]
+    await own(env)
+    assert await problem(env) == "ChangeHeldBack"
+
+    await force(env)
+    assert (await problem(env), hidden in env.cloud.federated.grants) == (None, True)  # it may be another domain's
+
+    env.cloud.map_group(env.domain, "2")
+    assert (await problem(env), granted(env)) == (None, {STAFF})
+
+
+@pytest.mark.parametrize("env", ["OIDC"], indirect=True)
+async def test_group_that_is_not_found_is_in_no_local_or_new_domain(env):
+    del env.cloud.federated.groups[by_hand(env, "ops", "member")[2]]
+    await env.attach_groups("new", [MEMBER])
+    await env.edit("new", roleOwnership="All")
+    await own(env)
+
+    assert [(await env.get(name))["status"].get("ownsRoles") for name in ("corp", "new")] == [True, True]
+
+
+async def test_role_that_was_protected_needs_consent_later(env):
+    last = by_hand(env, "ops", "admin", "system", "all")
+    await own(env)
+
+    give_user(env, "successor", "admin", {"system": {"all": True}})
+    assert (await problem(env), last in env.cloud.federated.grants) == ("ChangeHeldBack", True)
+
+
+async def test_role_that_only_shared_its_names_with_an_entry_needs_consent_later(env):
+    by_hand(env, "staff", "member", "projects", env.cloud.federated.project("lab", "default"))
+    await own(env, {"name": "staff", "roleAssignments": [{"role": "member", "project": {"name": "lab"}}]})
+
+    env.cloud.federated.project("lab", env.domain)
+    assert await problem(env) == "ChangeHeldBack"
+    assert "project 'lab' of domain 'Default'" in held_change_of(await env.get()).message
+
+
+async def test_only_a_hand_made_role_is_revoked_with_a_warning(env):
+    await own(env)
+    by_hand(env, "ops", "member")
+    await own(env, group("staff", "reader"))
+
+    revocations = {("'ops'" in event.message, event.type) for event in env.events if event.reason == "RoleRevoked"}
+    assert revocations == {(True, "Warning"), (False, "Normal")}
+
+
+async def test_all_missing_names_are_reported_at_once(env):
+    await declare(env, group("staff", "member", "membr"), group("osp", "member"))
+
+    condition = await env.condition(env.type)
+    assert condition["reason"] == "GroupNotFound"
+    assert all(name in condition["message"] for name in ("'osp'", "'membr'"))
 
 
 @both_sources

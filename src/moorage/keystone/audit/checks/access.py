@@ -7,12 +7,15 @@ from collections.abc import Iterator
 
 from moorage.keystone.audit import findings
 from moorage.keystone.audit.snapshot import Snapshot, is_admin_role
+from moorage.keystone.mapping.direct_roles import direct_role
 from moorage.openstack.audit.findings import Finding
+from moorage.openstack.identity.directory import is_mapped_id
 
 
 def check(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _trusts(snapshot)
     yield from _credentials(snapshot)
+    yield from _directory_administrators(snapshot)
     yield from _missing_actors(snapshot)
 
 
@@ -35,6 +38,21 @@ def _credentials(snapshot: Snapshot) -> Iterator[Finding]:
                 )
 
 
+def _directory_administrators(snapshot: Snapshot) -> Iterator[Finding]:
+    """Federated users have IDs of the same form, and findings of their own."""
+    federated_domains = {item.get("domain_id") for item in snapshot.providers.items.values()} - snapshot.configs.keys()
+    for assignment in snapshot.assignments:
+        user = assignment.get("user", {})
+        if not user.get("name") or not is_admin_role(assignment["role"]):
+            continue
+
+        is_federated = user["id"] in snapshot.federated_users or user["domain"]["id"] in federated_domains
+        if is_mapped_id(user["id"]) and not is_federated:
+            held = direct_role(assignment, {})
+            why = f"{held} stays until it is removed: {held.removal}"
+            yield findings.DIRECTORY_USER_HAS_ADMIN.found(f"user {user['id']}", why)
+
+
 def _missing_actors(snapshot: Snapshot) -> Iterator[Finding]:
     """Keystone gives an empty name to a user or group that it cannot find."""
     counts = Counter(
@@ -45,7 +63,7 @@ def _missing_actors(snapshot: Snapshot) -> Iterator[Finding]:
     )
     for actor, count in counts.items():
         why = (
-            f"it no longer exists but has {count} role assignment{'' if count == 1 else 's'},"
+            f"Keystone cannot find it, but it has {count} role assignment{'' if count == 1 else 's'},"
             " which a namesake may inherit"
         )
         yield findings.ASSIGNMENT_ACTOR_MISSING.found(actor, why)

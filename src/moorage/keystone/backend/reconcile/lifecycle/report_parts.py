@@ -135,9 +135,9 @@ def conflict_report(state: BackendState, condition_type: str, message: str) -> R
         found[DOMAIN_READY] = conditions.false(DOMAIN_READY, "DomainAlreadyExists", message)
     for type_ in (condition_type, READY):
         found[type_] = conditions.false(type_, reason, message)
-    return Report(
-        tuple(found.values()), {"applied": None, "domainConfig": None}, (Event("Warning", reason, message),), checks=()
-    )
+
+    forgotten = dict.fromkeys(("applied", "domainConfig", "ownsRoles"))
+    return Report(tuple(found.values()), forgotten, (Event("Warning", reason, message),), checks=())
 
 
 def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
