@@ -25,6 +25,10 @@ moorage/keystone/backend/reconcile/roles/protection.py:
   tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py]
 moorage/keystone/backend/reconcile/federation/group_gate.py:
   tests: [tests/keystone/backend/reconcile/test_group_gate.py]
+  equivalent:
+    - reason: Without a replaced group, the revision has no effect. It is skipped only to save time.
+      mutants:
+        - "_replaced_groups: return {} if replaced and is_forced(state.declared.metadata.annotations, _revision(state)) else replaced -> return {} if is_forced(state.declared.metadata.annotations, _revision(state)) else replaced"
 moorage/openstack/identity/administrators.py:
   tests: [tests/keystone/offboarding/test_guards.py, tests/keystone/test_successors.py]
 

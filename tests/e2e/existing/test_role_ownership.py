@@ -9,6 +9,7 @@ import pytest
 import yaml
 from demos.cloud_in_use import CloudCommands
 from tests.real.cloud_in_use import GROUP, SCOPE, CloudInUse, cloud_in_use
+from tests.real.directory import CORP
 from tests.real.existing_cloud import ADMIN_PROJECT, CLOUD
 
 from moorage.keystone.types.backend import ADOPT, RECLAIM
@@ -326,9 +327,23 @@ def test_import_after_purged_ids_changes_no_access(site):
     site.apply()
 
     site.declare(roleOwnership="All")
-    for shown in ("shown by ID", f"'{GROUP}' on project 'p0' of domain 'Default'"):
+    assert "admin" in site.roles(project("p0"))  # the login restores the group's ID
+    assert "ChangeHeldBack" in site.apply(status=1)
+    assert "admin" in site.roles(project("p0"))
+
+
+@pytest.mark.acceptance
+def test_group_that_the_directory_omits_keeps_its_roles(site):
+    site.import_backends("corp")
+    site.grant("project/p0", "admin")
+
+    for old, new, shown in ((GROUP, "away", "shown by ID"), ("away", GROUP, f"group '{GROUP}'")):
+        with site.in_use.directory.connection() as connection:
+            connection.modify_dn(f"cn={old},ou=groups,{CORP}", f"cn={new}")
+        expire_cache(site.cloud)
         assert shown in site.apply(status=1)
-        assert "admin" in site.roles(project("p0"))  # the login restores the group's ID
+
+    assert "admin" in site.roles(project("p0"))
 
 
 @pytest.mark.acceptance

@@ -17,6 +17,7 @@ OWN = {"name": READY.domain_name}
 OPS = group("ops", "member")
 TYPO = group("opps", "member")
 GUESTS = group("guests", "member")
+PROJECT = {"name": "ops", "domain": OWN, "roles": [{"name": "member"}]}
 EXTRA = {"extraRoleAssignments": [{"role": "reader", "system": True}]}
 
 
@@ -66,6 +67,7 @@ CASES = {
     "rules for both groups": ([OPS], [TYPO], naming("ops", "opps"), ROLLS_OUT),
     "a rule for another domain": ([OPS], [TYPO], naming("ops", domain={"name": "other"}), ROLLS_OUT),
     "a rule with another ID": ([OPS], [TYPO], [rule({"group": {"id": "other"}})], ROLLS_OUT),
+    "a project of that name": ([OPS], [TYPO], [rule({"projects": [PROJECT]})], ROLLS_OUT),
     "a removal": ([OPS, GUESTS], [GUESTS], naming("ops"), ROLLS_OUT),
     "a removal beside another rename": ([OPS, GUESTS], [group("guest", "member")], naming("ops"), ROLLS_OUT),
     "an additional group": ([OPS], [OPS, TYPO], naming("ops"), ROLLS_OUT),

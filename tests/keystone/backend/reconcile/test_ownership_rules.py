@@ -6,6 +6,7 @@ import pytest
 from tests.keystone.backend.snapshots import backend_of, snapshot
 
 from moorage.core.edits import FORCE_ROLLOUT
+from moorage.keystone.backend.reconcile.lifecycle.report_parts import conflict_report
 from moorage.keystone.backend.reconcile.role_state import Comparison, Entry, Roles
 from moorage.keystone.backend.reconcile.roles import ownership
 from moorage.keystone.backend.reconcile.roles.record import grant_of, recorded_groups
@@ -132,6 +133,10 @@ def test_ownership(given, owns, revoked, reason):
 )
 def test_consent_is_recorded_until_ownership_ends(given, patch):
     assert ownership.ownership_status(given) == patch
+
+
+def test_consent_ends_when_another_backend_takes_the_domain():
+    assert conflict_report(state(owns=True), "RolesReady", "taken").status["ownsRoles"] is None
 
 
 def test_hold_lists_what_would_be_revoked_once_all_of_it_is_known():

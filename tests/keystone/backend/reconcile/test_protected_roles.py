@@ -59,6 +59,7 @@ class Identity:
         return self._holder
 
     async def call(self, method, path):
+        assert method == "GET"
         assert IN_DIRECTORY not in path, "the directory is down"
         self.requests.append(path)
         if path not in OBJECTS:

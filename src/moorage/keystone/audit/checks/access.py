@@ -46,7 +46,8 @@ def _directory_administrators(snapshot: Snapshot) -> Iterator[Finding]:
         if not user.get("name") or not is_admin_role(assignment["role"]):
             continue
 
-        is_federated = user["id"] in snapshot.federated_users or user["domain"]["id"] in federated_domains
+        domain = user.get("domain", {}).get("id")
+        is_federated = user["id"] in snapshot.federated_users or domain in federated_domains
         if is_mapped_id(user["id"]) and not is_federated:
             held = direct_role(assignment, {})
             why = f"{held} stays until it is removed: {held.removal}"

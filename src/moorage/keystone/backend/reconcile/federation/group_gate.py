@@ -101,4 +101,4 @@ def _roles(group: FederationGroup | None) -> set[object]:
 
 
 def _revision(state: FederationState) -> str:
-    return f"groups-{json_digest([group.to_wire() for group in state.declared.spec.groups or ()])[:8]}"
+    return f"groups-{json_digest([group.to_wire() for group in _groups(state.declared).values()])[:8]}"
