@@ -362,7 +362,7 @@ def test_misspelt_local_group_keeps_its_roles(site):
 @pytest.mark.acceptance
 def test_reclaimed_domain_is_held(site):
     site.import_backends("acme")
-    site.declare("acme", groups=None, domain={"mode": "Manage"}, onDelete="Release")
+    site.edit("acme.yaml", {"spec": {"groups": None, "domain": {"mode": "Manage"}, "onDelete": "Release"}})
     assert "DomainAlreadyExists" in site.apply(status=1)
 
     site.edit("acme.yaml", {"metadata": {"annotations": {RECLAIM: id_of(site.cloud, "domain", name="acme")}}})
