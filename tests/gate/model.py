@@ -51,6 +51,21 @@ class Gate(RuleBasedStateMachine):
     def mistype_password(self):
         self._declare(password=next(self.passwords))
 
+    @precondition(lambda self: self.site.has_people)
+    @rule()
+    def toggle_lost_line(self):
+        self._declare(scope=None if self.declared.scope == "sub" else "sub")
+
+    @precondition(lambda self: self.site.has_people)
+    @rule()
+    def state_default(self):
+        self._declare(scope="one")
+
+    @precondition(lambda self: self.site.has_people)
+    @rule()
+    def toggle_hidden_group(self):
+        self._declare(hides_group=not self.declared.hides_group)
+
     @precondition(lambda self: self.declared != self.served)
     @rule()
     def revert(self):
@@ -144,11 +159,13 @@ class Gate(RuleBasedStateMachine):
 
         if site.works(before):
             assert site.works(self.served), "failing settings replaced working ones"
+            assert not self.served.is_mistake_after(before), "a mistake has cost somebody their access"
             assert not self.removed_roles & self.run(site.granted()), "a removal of access waits"
         if site.has_ids:
             assert self.run(site.serves_other_ids()) == self.has_consented, "the IDs do not follow the consent"
 
-        if site.works(self.declared):
+        is_good = site.works(self.declared) and not self.declared.is_mistake_after(before)
+        if is_good:
             self.is_rejected = False
         if self.is_rejected:
             assert self.served != self.declared, "a rejection was forgotten"
@@ -156,7 +173,7 @@ class Gate(RuleBasedStateMachine):
         if self.awaits_consent or self.is_unusable:
             if self.is_rejected is False:
                 self.is_rejected = None  # behind another hold, the settings may or may not have been tested
-        elif site.works(self.declared):
+        elif is_good:
             assert self.served == self.declared, "a good edit is held"
         elif site.works(before):
             assert held_change_of(self.run(site.stored())), "the status does not show the hold"

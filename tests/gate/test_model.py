@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 from tests.gate.model import Gate
-from tests.gate.sites import SITES, Database, Directory, Export, Provider, PublicEndpoint
+from tests.gate.sites import SITES, Database, Directory, Export, ExternalDirectory, Provider, PublicEndpoint
 
 from moorage.core.meta import key_of
 
@@ -32,6 +32,10 @@ def test_random_steps(site, examples):
         (Directory, "toggle_change_of_ids mistype_address force"),
         (Directory, "mistype_password remove_access"),
         (Directory, "rotate_server_first rotate_secret_first"),
+        (Directory, "toggle_lost_line remove_access toggle_outage toggle_outage state_default"),
+        (ExternalDirectory, "toggle_lost_line remove_access toggle_outage toggle_outage state_default"),
+        (ExternalDirectory, "toggle_hidden_group good_edit force"),
+        (ExternalDirectory, "rotate_server_first rotate_secret_first"),
         (Provider, "mistype_address toggle_change_of_ids toggle_outage toggle_change_of_ids"),
         (Provider, "toggle_change_of_ids remove_access"),
         (Provider, "mistype_password toggle_unusable_edit toggle_outage toggle_unusable_edit"),

@@ -9,6 +9,10 @@ moorage/core/gate.py:
   tests: [tests/core/test_gate.py]
 moorage/keystone/backend/rollout/ldap_comparison.py:
   tests: [tests/keystone/backend/rollout/test_ldap_comparison.py]
+moorage/openstack/scripts/access_loss.py:
+  tests: [tests/keystone/backend/rollout/test_access_loss.py]
+moorage/keystone/backend/settings/compare/ldap_options.py:
+  tests: [tests/keystone/backend/settings/test_edit_warnings.py]
 moorage/keystone/backend/rollout/provider_comparison.py:
   tests: [tests/keystone/backend/rollout/test_provider_comparison.py]
 moorage/openstack/trial/run.py:

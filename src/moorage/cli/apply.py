@@ -67,7 +67,7 @@ def command(
     Example:  moorage apply --wait -f keystone.yaml
     """
     from moorage.app.apply import InvalidManifestsError, apply_manifests
-    from moorage.app.wait.applied import prepare_wait
+    from moorage.app.wait.applied import access_losses, prepare_wait
     from moorage.cli.wait_loop import follow_change
 
     seconds = wait_seconds(timeout, wait=wait)
@@ -90,7 +90,12 @@ def command(
         if not wait or dry_run:
             return
         if resources := await prepare_wait(client, applied):
+            earlier = await access_losses(client, resources)
             await follow_change(client, resources, seconds, timeout)
+
+            for version, loss in (await access_losses(client, resources)).items():
+                if version not in earlier:
+                    click.echo(printable(f"warning: {loss}"), err=True)
         else:
             print_note("nothing to wait for, because no Moorage resource uses these objects")
 

@@ -19,6 +19,17 @@ BIND_PASSWORD = "bind-password"
 USER = "u0"
 UNREACHABLE_URL = "ldap://firewalled.test"
 """A directory that the operator reaches, and Keystone does not."""
+BRANCH_USER = "branch"
+
+
+def users_with(ldap):
+    """Return the names that these `[ldap]` options find."""
+    users = [USER, BRANCH_USER] if ldap.get("query_scope") == "sub" else [USER]
+    return [name for name in users if f"(!(uid={name}))" not in ldap.get("user_filter", "")]
+
+
+def finds_group(ldap, name):
+    return f"(!(cn={name}))" not in ldap.get("group_filter", "")
 
 
 @dataclass
@@ -31,6 +42,7 @@ class StubCloud(StubKeystone):
     directory_groups: dict = field(default_factory=dict)
     """The name of each group in the directory, by the value of its ID attribute."""
     directory_is_down: bool = False
+    unreachable: str = UNREACHABLE_URL
     bind_password: str = BIND_PASSWORD
     enabled: bool | str = True
     failed_binds: int = 0
@@ -113,7 +125,7 @@ class StubCloud(StubKeystone):
         if ldap is None:
             return None
 
-        is_reachable = UNREACHABLE_URL not in ldap["url"] and not self.directory_is_down
+        is_reachable = self.unreachable not in ldap["url"] and not self.directory_is_down
         if is_reachable and ldap["password"] == self.bind_password:
             return None
 
@@ -134,10 +146,11 @@ class StubCloud(StubKeystone):
         else:
             users = [
                 {
-                    "id": hashlib.sha256(f"{domain}user{USER}".encode()).hexdigest(),
-                    "name": USER,
+                    "id": hashlib.sha256(f"{domain}user{name}".encode()).hexdigest(),
+                    "name": name,
                     "enabled": self.enabled,
                 }
+                for name in users_with(ldap)
             ]
         return web.json_response({"users": [u for u in users if request.query.get("name") in (None, u["name"])]})
 
@@ -160,7 +173,8 @@ class StubCloud(StubKeystone):
         wanted = request.query.get("name", "").lower()
         assert wanted or self.lists_groups, "a directory may have 100,000 groups"
         ids = [self.map_group(domain, id) for id, name in self.directory_groups.items() if wanted in ("", name.lower())]
-        return web.json_response({"groups": [self.federated.groups[id] for id in ids]})
+        groups = [self.federated.groups[id] for id in ids]
+        return web.json_response({"groups": [group for group in groups if finds_group(ldap, group["name"])]})
 
     async def _put_directory_grant(self, request):
         failure = self._group_read_error(request)
@@ -177,7 +191,7 @@ class StubCloud(StubKeystone):
 
 
 def fail_group_lookups(monkeypatch, error):
-    async def count_groups(_directory, _user):
+    async def group_names(_directory, _user):
         raise error
 
-    monkeypatch.setattr(Directory, "count_groups", count_groups)
+    monkeypatch.setattr(Directory, "group_names", group_names)

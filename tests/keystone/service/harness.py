@@ -172,7 +172,7 @@ class KeystoneHarness:
             await self._status(ctx, JOB, job, finished_job_status(failed=self.jobs_fail))
             return
 
-        await finish_job(self.client, job, await directory_jobs.exit_code_of(self.client, job))
+        await finish_job(self.client, job, *await directory_jobs.result_of(self.client, job))
         await until_cached(ctx, JOB, lambda: _version(ctx.cache.peek(JOB, key_of(job))) > _version(job))
 
     async def _finish_deletion(self, ctx: ReconcileContext, rt: ResourceType, obj: JsonObject) -> None:

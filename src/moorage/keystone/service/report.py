@@ -25,6 +25,7 @@ from moorage.runtime.spec import Event, Report
 from .backend_fault import backend_fault
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
+from .directory_trials import loss_events
 from .held import held_change
 from .probed_settings import PROBED_SETTINGS
 from .state import KeystoneState
@@ -193,6 +194,7 @@ def _backend_events(state: KeystoneState) -> Iterator[Event]:
 
 def _events(state: KeystoneState, reported: tuple[Condition, ...]) -> Iterator[Event]:
     yield from _backend_events(state)
+    yield from loss_events(state)
     extra = find(reported, EXTRA_CONFIG)
     known = find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):

@@ -103,9 +103,13 @@ class Directory:
         found = (await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ()
         return any(item.get("id") == group for item in found)
 
+    async def group_names(self, user: str) -> list[str]:
+        found = (await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ()
+        return [str(item.get("name")) for item in found]
+
     async def count_groups(self, user: str) -> int:
         """Look up a user's groups, as Keystone does for every login to a project."""
-        return len((await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ())
+        return len(await self.group_names(user))
 
 
 def _users(response: JsonObject) -> list[User]:

@@ -1,17 +1,16 @@
-"""Find an enabled user, and a member of the declared groups, with Keystone's LDAP driver.
+"""Test LDAP settings with Keystone's driver: whether anybody can log in, and who of today's users no longer can.
 
-The working directory has `domain.conf`, `sought.json` and perhaps `ca.pem`. The driver's own lists read the whole
-directory, so bounded searches suggest names, and the driver looks each one up as it does for a login.
+`ldap_trial.script_files` lists the files of the working directory. The driver's own lists read the whole directory, so
+bounded searches suggest names, and the driver looks each one up as it does for a login.
 """
 # mypy: disable-error-code="import-not-found,import-untyped"
 
 from __future__ import annotations
 
 import json
+import multiprocessing
 import os
 import sys
-import time
-from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
@@ -19,124 +18,144 @@ from typing import Any
 
 import keystone.conf
 import ldap
-import ldap.filter
 from keystone.common.driver_hints import Hints
 from keystone.identity.backends.ldap.core import Identity
 from oslo_config import cfg
 
 from keystone import exception
 
-SAMPLE = 500
-"""Most names from one search or group."""
-SECONDS = 5
-"""Time for each source of names."""
+from .access_loss import Access, Loss, Person, loss_of
+from .directory_sample import SECONDS, Found, SampledDirectory, for_a_while
+
+NAMES = 500
+"""Most names from one search or group, until an enabled user is found."""
+SCOPES = {"base": ldap.SCOPE_BASE, "one": ldap.SCOPE_ONELEVEL, "sub": ldap.SCOPE_SUBTREE}
+END_OF_RESULTS = (
+    ldap.SIZELIMIT_EXCEEDED,
+    ldap.ADMINLIMIT_EXCEEDED,
+    ldap.NO_SUCH_OBJECT,
+    ldap.INVALID_DN_SYNTAX,
+    ldap.REFERRAL,
+)
 
 
-def load_driver() -> Any:
-    config = cfg.ConfigOpts()
-    keystone.conf.configure()
-    keystone.conf.configure(config)
-    config([], default_config_files=["domain.conf"], default_config_dirs=[])
+class DriverDirectory(SampledDirectory):
+    """The directory with the options in `NAME.conf`."""
 
-    # The pool repeats a bind after every refusal but "invalid credentials", and libldap's log shows the password.
-    config.set_override("pool_retry_max", min(config.ldap.pool_retry_max, 1), "ldap")
-    config.set_override("debug_level", None, "ldap")
-    if config.ldap.tls_cacertfile:
-        config.set_override("tls_cacertfile", "ca.pem", "ldap")
-    return Identity(config)
+    def __init__(self, name: str) -> None:
+        super().__init__(read_sought()["options"][name])
 
+        config = cfg.ConfigOpts()
+        keystone.conf.configure(config)
+        config([], default_config_files=[f"{name}.conf"], default_config_dirs=[])
 
-def values(
-    driver: Any, base: str, attribute: str, query: str = "(objectClass=*)", scope: int = ldap.SCOPE_BASE
-) -> list[str]:
-    """Read one entry at a time, because the library drops a whole result that reaches its size limit."""
-    found: list[bytes] = []
-    ends = (
-        ldap.SIZELIMIT_EXCEEDED,
-        ldap.ADMINLIMIT_EXCEEDED,
-        ldap.NO_SUCH_OBJECT,
-        ldap.INVALID_DN_SYNTAX,
-        ldap.REFERRAL,
-    )
-    with driver.user.get_connection() as handler, suppress(*ends):
-        search = handler.conn.search_ext(base, scope, query, [attribute], sizelimit=SAMPLE)
-        while entries := handler.conn.result3(search, all=0)[1]:
-            dn, attributes = entries[0]
-            if dn:  # a reference has none
-                found += chain(*attributes.values())
+        # The pool repeats a bind after every refusal but "invalid credentials", and libldap's log shows the password.
+        config.set_override("pool_retry_max", min(config.ldap.pool_retry_max, 1), "ldap")
+        config.set_override("debug_level", None, "ldap")
+        if config.ldap.tls_cacertfile:
+            config.set_override("tls_cacertfile", "ca.pem", "ldap")
+        self.driver = Identity(config)
 
-    return [value.decode(errors="replace") for value in found[:SAMPLE]]
+    def search(self, base: str, scope: str, query: str, attribute: str, limit: int) -> list[Found]:
+        """Read one entry at a time, because the library drops a whole result that reaches its size limit."""
+        found = []
+        with self.driver.user.get_connection() as handler, suppress(*END_OF_RESULTS):
+            search = handler.conn.search_ext(base, SCOPES[scope], query, [attribute], sizelimit=limit)
+            while entries := handler.conn.result3(search, all=0)[1]:
+                dn, attributes = entries[0]
+                if dn:  # a reference has none
+                    found.append(Found(dn, [value.decode(errors="replace") for value in chain(*attributes.values())]))
 
+        return found[:limit]
 
-def user_names(driver: Any, condition: str = "") -> Iterator[str]:
-    users = driver.user
-    query = f"(&{users.ldap_filter or ''}(objectClass={users.object_class}){condition})"
-    yield from values(driver, users.tree_dn, users.attribute_mapping["name"], query, users.LDAP_SCOPE)
+    def person(self, name: str) -> Person | None:
+        try:
+            user = self.driver.get_user_by_name(name, None)
+            groups = self.driver.list_groups_for_user(user["id"], Hints())  # only this applies the user filter
+        except (exception.NotFound, ValueError):  # the second is an entry that the options cannot read
+            return None
 
-
-def member_names(driver: Any, groups: Iterable[str], attribute: str) -> Iterator[str]:
-    for member in for_a_while(member for dn in groups for member in values(driver, dn, attribute)):
-        if "=" in member:
-            yield from values(driver, member, driver.user.attribute_mapping["name"])
-        else:
-            yield from user_names(driver, f"({driver.user.id_attr}={ldap.filter.escape_filter_chars(member)})")
+        if not user.get("enabled", True):
+            return None
+        return Person(user["id"], frozenset(group["name"].lower() for group in groups))
 
 
-def for_a_while(items: Iterable[str]) -> Iterator[str]:
-    deadline = time.monotonic() + SECONDS
-    for item in items:
-        yield item
-        if time.monotonic() > deadline:
-            return
+def read_sought() -> Any:
+    return json.loads(Path("sought.json").read_text())
 
 
-def declared_groups(driver: Any, names: list[str]) -> dict[str, str]:
-    """Return DNs by ID."""
-    found = {}
-    for name in for_a_while(names):
-        with suppress(exception.NotFound):
-            group = driver.group.get_by_name(name)
-            found[group["id"]] = group["dn"]
-    return found
-
-
-def enabled_users(driver: Any, groups: Iterable[str], likely_enabled: str) -> Iterator[str]:
-    """Yield IDs, starting with the users who most probably have a role."""
-    users = driver.user
-    sources = [member_names(driver, groups, driver.group.member_attribute)]
-    if users.enabled_emulation:
-        sources.append(member_names(driver, [users.enabled_emulation_dn], users.member_attribute))
-    sources += (for_a_while(user_names(driver, condition)) for condition in dict.fromkeys([likely_enabled, ""]))
-
-    for name in chain(*sources):
-        with suppress(exception.NotFound):
-            user = driver.get_user(driver.get_user_by_name(name, None)["id"])  # only the second applies the filter
-            if user.get("enabled", True):
-                yield user["id"]
-
-
-def examine(driver: Any, sought: dict[str, Any]) -> tuple[int, str]:
-    groups = declared_groups(driver, sought["groups"])
+def find_anybody(directory: DriverDirectory, sought: dict[str, Any]) -> tuple[int, str]:
+    """Search with the tested options, because an edit may deliberately exclude everyone in today's sample."""
+    groups = directory.groups(for_a_while(sought["groups"])).values()
+    group_names = {group.values[0].lower() for group in groups}
     result = 1, "finds no enabled user (check spec.ldap.users, and user_enabled_* in spec.extraOptions)"
 
-    for user in enabled_users(driver, groups.values(), sought["likelyEnabled"]):
-        memberships = driver.list_groups_for_user(user, Hints())
-        if not sought["groups"] or any(group["id"] in groups for group in memberships):
-            return 0, "finds an enabled user"
+    for source in directory.sources(groups, sought["likelyEnabled"], NAMES):
+        for person in filter(None, map(directory.person, for_a_while(source))):
+            if not sought["groups"] or person.groups & group_names:
+                return 0, "finds an enabled user"
 
-        result = os.EX_NOUSER, "finds no enabled member of a group in spec.groups"
-        if not groups:
-            break
+            result = os.EX_NOUSER, "finds no enabled member of a group in spec.groups"
+            if not groups:
+                return result
 
     return result
 
 
-def main() -> tuple[int, str]:
+def sample_served_directory() -> Access | None:
+    """Use the served address and account, or return None if they fail.
+
+    This needs a process of its own, because libldap has one CA file for all connections, and the server may hang.
+    """
+    reader, writer = multiprocessing.Pipe(duplex=False)
+
+    def sample() -> None:
+        os.chdir("../served")
+        sought = read_sought()
+        with suppress(Exception):
+            writer.send(DriverDirectory("domain").sample(sought["groups"], sought["likelyEnabled"]))
+
+    child = multiprocessing.get_context("fork").Process(target=sample)
+    child.start()
+    writer.close()
     try:
-        driver = load_driver()
-        with driver.user.get_connection(end_user_auth=True):  # logins have a pool of their own
-            pass
-        return examine(driver, json.loads(Path("sought.json").read_text()))
+        return reader.recv() if reader.poll(3 * SECONDS) else None
+    except EOFError:
+        return None
+    finally:
+        child.kill()
+
+
+def compare(directory: DriverDirectory, today: Access | None, sought: dict[str, Any]) -> Loss:
+    today = today or DriverDirectory("today").sample(sought["groups"], sought["likelyEnabledToday"])
+    declared = directory.look_up(today)
+
+    may_be_omission = "restored" in sought["options"] and declared != today
+    restored = DriverDirectory("restored").look_up(today) if may_be_omission else declared
+    return loss_of(today, declared, restored)
+
+
+def examine(report: Path) -> tuple[int, str]:
+    sought = read_sought()
+    today = sample_served_directory() if sought.get("hasOtherSource") else None
+
+    directory = DriverDirectory("domain")
+    with directory.driver.user.get_connection(end_user_auth=True):  # logins have a pool of their own
+        pass
+
+    code, finding = find_anybody(directory, sought)
+    if code == 1 or "today" not in sought["options"]:
+        return code, finding
+
+    loss = compare(directory, today, sought)
+    report.write_bytes(json.dumps(loss._asdict(), ensure_ascii=False).encode())
+    return (1, f"must not get these settings: {loss.summary}") if loss.is_mistake else (code, finding)
+
+
+def main(report: Path) -> tuple[int, str]:
+    try:
+        keystone.conf.configure()
+        return examine(report)
     except exception.LDAPInvalidCredentialsError:
         return os.EX_NOPERM, "cannot bind: the directory refuses the credentials"
     except (exception.LDAPServerConnectionError, ldap.SERVER_DOWN, ldap.TIMEOUT):
@@ -146,6 +165,6 @@ def main() -> tuple[int, str]:
 
 
 if __name__ == "__main__":
-    code, finding = main()
+    code, finding = main(Path(sys.argv[1]))
     print(f"Keystone {finding}", file=sys.stderr)
     sys.exit(code)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
@@ -16,6 +17,7 @@ from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import Deployment
 
 _DIRECTORY: Final = "/etc/trial"
+_JOINED_IMPORT: Final = re.compile(r"^from (__future__|\.\w+) import .*$", re.MULTILINE)
 _PLACEMENT: Final = ("node_selector", "tolerations", "affinity")
 
 
@@ -36,9 +38,10 @@ class TrialCommand:
 
 
 @cache
-def script(name: str) -> tuple[str, ...]:
-    """Return the command that runs one of the shared scripts."""
-    return "python3", "-c", files("moorage.openstack.scripts").joinpath(name).read_text()
+def script(*names: str) -> tuple[str, ...]:
+    """Return the command that runs one of the shared scripts. Name the modules that it imports before it."""
+    first, *others = (files("moorage.openstack.scripts").joinpath(name).read_text() for name in names)
+    return "python3", "-c", first + "".join(_JOINED_IMPORT.sub("", source) for source in others)
 
 
 def trial_job(

@@ -16,9 +16,8 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
 
-from . import ldap_trial as trials
 from .ldap_files import MountedConfig, mounted_config
-from .ldap_trial import DirectoryTrial
+from .ldap_trial import DirectoryTrial, trial_of
 from .observe_files import data_of, domains_secret
 
 
@@ -88,9 +87,7 @@ def _trial_of(candidate: Candidate, mounted: MountedConfig, desired: Projection)
     if backend.spec.keystone_ref.is_external or isinstance(desired, Fault) or desired.stands_in(mounted.files):
         return None
 
-    new = trials.script_files(backend, desired.files, candidate.target)
-    served = trials.script_files(backend, mounted.files, mounted_target(candidate, mounted))
-    return DirectoryTrial(backend, candidate.target, {"new": new, "served": served})
+    return trial_of(backend, candidate.target, mounted.files, desired.files)
 
 
 def mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:

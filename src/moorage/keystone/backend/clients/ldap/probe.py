@@ -117,7 +117,7 @@ def _probe(target: Target, url: str, *, is_standby: bool = False) -> ProbeResult
         with anonymous(target, url) if is_standby else bound(target, url) as connection:
             expiry = certificate_expiry(connection)
             result = _ping(connection, url) if is_standby else search(connection, target, without_userinfo(url))
-            return replace(result, certificate_expiry=expiry)
+            return replace(result, certificate_expiry=expiry, server=replace(target, urls=(url,)))
     except ConnectionFailed as failure:
         return failure.result
 

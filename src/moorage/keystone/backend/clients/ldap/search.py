@@ -24,7 +24,7 @@ from .settings_faults import settings_faults
 from .target import Target, Tree
 
 _GUID_BYTES: Final = 16
-_DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
+DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
 
 
 def search(connection: Connection, target: Target, url: str) -> ProbeResult:
@@ -46,7 +46,7 @@ def search(connection: Connection, target: Target, url: str) -> ProbeResult:
         _sample_groups(connection, target, url, message),
         user=names[0],
         other_users=(*suggested, *names[1:]),
-        user_ids=_ids_of(entry, target),
+        user_ids=ids_of(entry, target.id_attribute),
     )
     if result.status != "True":
         return result
@@ -104,9 +104,9 @@ def _first_user(connection: Connection, target: Target) -> dict[str, Any]:
     return next(item for item in entries if _name_of(item["raw_attributes"], target.name_attribute))
 
 
-def _ids_of(entry: dict[str, Any], target: Target) -> tuple[str, ...]:
+def ids_of(entry: dict[str, Any], id_attribute: str) -> tuple[str, ...]:
     """Like Keystone, take the ID from the DN if the attribute has several values."""
-    values = entry["raw_attributes"].get(target.id_attribute) or ()
+    values = entry["raw_attributes"].get(id_attribute) or ()
     if len(values) > 1:
         return (entry["dn"].partition("=")[2].partition(",")[0],)
     return tuple(filter(None, map(id_text, values)))
@@ -164,7 +164,7 @@ def _names(connection: Connection, target: Target, tree: Tree, query: str) -> li
             tree.base,
             query,
             SUBTREE if target.subtree else LEVEL,
-            _DEREFERENCE.get(target.aliases, DEREF_NEVER),
+            DEREFERENCE.get(target.aliases, DEREF_NEVER),
             attributes=sorted({tree.name_attribute, target.id_attribute})
             if tree.kind == "users"
             else [tree.name_attribute],

@@ -35,6 +35,17 @@ def without_password(config: JsonObject) -> JsonObject:
     return {**config, "ldap": {name: value for name, value in config["ldap"].items() if name != "password"}}
 
 
+def section_of(config: JsonObject) -> dict[str, str]:
+    """Return the `[ldap]` options of a stored configuration, as Keystone reads them."""
+    section = {}
+    for name, value in (config.get("ldap") or {}).items():
+        if value is not None:
+            text = ",".join(map(str, value)) if isinstance(value, list) else str(value)
+            section[name] = text.replace("$$", "$").replace("%%", "%")
+
+    return section
+
+
 def _pool_key(values: Mapping[str, str]) -> str:
     """Spell a STARTTLS URL with a final slash.
 

@@ -1,0 +1,1 @@
+"""Edits of a backend, judged by the logins of its users."""

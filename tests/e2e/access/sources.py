@@ -1,0 +1,219 @@
+"""Working backends, with their servers and people. In a manifest, `$variable` stands for an address or a reference."""
+
+import asyncio
+from contextlib import contextmanager
+
+from tests.e2e.sign_on.cloud import PROJECT
+from tests.real import corporate
+from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
+from tests.real.ports import free_port
+from tests.real.providers.oidc_provider import SECRET, oidc_provider
+from tests.real.samba import samba
+
+
+def _manifest(name, settings, **roles):
+    groups = "".join(
+        f"""\
+    - name: {group}
+      roleAssignments:
+        - role: {role}
+          project: {{name: {PROJECT}, domainName: Default}}
+"""
+        for group, role in roles.items()
+    )
+    return f"""\
+apiVersion: keystone.openstack.c5c3.io/v1alpha1
+kind: KeystoneIdentityBackend
+metadata: {{name: {name}, namespace: openstack}}
+spec:
+  keystoneRef: $keystone
+  domain: {{name: {name}}}
+{settings}\
+  groups:
+{groups}"""
+
+
+def _person(name, parent="ou=people", kind="staff", is_active="TRUE"):
+    return (
+        f"dn: uid={name},{parent},{CORP}\nobjectClass: inetOrgPerson\nuid: {name}\ncn: Full {name}\n"
+        f"sn: Surname {name}\nemployeeType: {kind}\ndescription: {is_active}\nuserPassword: {corporate.PASSWORD}\n"
+    )
+
+
+def _unit(name, parent=CORP):
+    return f"dn: ou={name},{parent}\nobjectClass: organizationalUnit\nou: {name}\n"
+
+
+def _group(name, *members):
+    listed = "".join(f"uniqueMember: uid={member},ou=people,{CORP}\n" for member in members)
+    return f"dn: cn={name},ou=groups,{CORP}\nobjectClass: groupOfUniqueNames\ncn: {name}\n{listed}"
+
+
+class Directory:
+    name = "corp"
+
+    def __init__(self, site, url, user, password):
+        self.site = site
+        self.variables = {"url": url, "url_typo": f"{url.partition(':')[0]}://127.0.0.1:{free_port()}"}
+        self.secrets = {"bind": {"username": user, "password": password}}
+
+    def log_in(self, person):
+        user = {"name": person, "password": corporate.PASSWORD, "domain": {"name": self.name}}
+        return self.site.authenticate("password", {"user": user}).headers.get("X-Subject-Token")
+
+
+class OpenLDAP(Directory):
+    roles = {
+        "developer": "member", "auditor": "reader", "branch": "member", "contractor": "", "guest": None, "left": None
+    }  # fmt: skip
+    """Each person's highest role, or None if they cannot log in."""
+    ldif = "\n".join(
+        [
+            _unit("groups"),
+            _unit("branch", f"ou=people,{CORP}"),
+            _person("developer"),
+            _person("auditor"),
+            _person("branch", parent="ou=branch,ou=people"),
+            _person("contractor", kind="contractor"),
+            _person("guest", kind="guest"),
+            _person("left", is_active="FALSE"),
+            _group("developers", "developer", "branch,ou=branch", "guest", "left"),
+            _group("auditors", "auditor"),
+        ]
+    )
+    manifest = _manifest(
+        "corp",
+        f"""\
+  type: LDAP
+  ldap:
+    url: $url
+    bindCredentialsSecretRef: {{name: bind}}
+    suffix: {CORP}
+    users:
+      treeDN: ou=people,{CORP}
+      filter: (|(employeeType=staff)(employeeType=contractor))
+      objectClass: inetOrgPerson
+      idAttribute: uid
+      nameAttribute: uid
+      mailAttribute: mail
+    groups:
+      treeDN: ou=groups,{CORP}
+      filter: (|(cn=developers)(cn=auditors))
+      objectClass: groupOfUniqueNames
+      nameAttribute: cn
+      memberAttribute: uniqueMember
+  extraOptions:
+    query_scope: sub
+    user_enabled_attribute: description
+""",
+        developers="member",
+        auditors="reader",
+    )
+
+    @classmethod
+    @contextmanager
+    def serve(cls, site):
+        with corp(site.folder / "directory", users=0, more_ldif=cls.ldif) as directory:
+            yield cls(site, directory.url, CORP_READER, CORP_PASSWORD)
+
+
+class Samba(Directory):
+    roles = {"plain": "member", "branch": "member", "nested": "", "ungrouped": "", "disabled": None}
+    manifest = _manifest(
+        "corp",
+        """\
+  type: LDAP
+  ldap:
+    url: $url
+    bindCredentialsSecretRef: {name: bind}
+    tls: {caBundleSecretRef: {name: ca}}
+    suffix: DC=corp,DC=test
+    users:
+      treeDN: OU=People,DC=corp,DC=test
+      objectClass: person
+      idAttribute: sAMAccountName
+      nameAttribute: sAMAccountName
+    groups:
+      treeDN: OU=Groups,DC=corp,DC=test
+      objectClass: group
+      nameAttribute: cn
+  extraOptions:
+    query_scope: sub
+    user_enabled_attribute: userAccountControl
+    user_enabled_mask: "2"
+    user_enabled_default: "512"
+    chase_referrals: "false"
+""",
+        cloud="member",
+    )
+
+    @classmethod
+    @contextmanager
+    def serve(cls, site):
+        with samba(site.folder / "directory") as directory:
+            source = cls(site, directory.tls_url, directory.bind_dn, directory.bind_password)
+            source.secrets["ca"] = {"ca.crt": directory.authority.pem.decode()}
+            yield source
+
+
+class NestedSamba(Samba):
+    """Keystone's API does not accept this option."""
+
+    roles = Samba.roles | {"nested": "member"}
+    manifest = Samba.manifest.replace("  extraOptions:\n", '  extraOptions:\n    group_ad_nesting: "true"\n')
+
+
+class OIDC:
+    name = "acme"
+    roles = {"developer": "member", "guest": "", "blocked": None}
+    manifest = _manifest(
+        "acme",
+        """\
+  type: OIDC
+  oidc:
+    issuer: $issuer
+    clientID: keystone
+    clientSecretRef: {name: client}
+    caBundleSecretRef: {name: ca}
+    scopes:
+      - openid
+      - profile
+      - groups
+  mappings:
+    - remote:
+        - type: HTTP_OIDC_SUB
+        - type: HTTP_OIDC_PREFERRED_USERNAME
+        - type: HTTP_OIDC_GROUPS
+          notAnyOf: [blocked]
+      local:
+        - user:
+            id: "{0}"
+            name: "{1}"
+    - remote:
+        - type: HTTP_OIDC_GROUPS
+          anyOneOf: [developer]
+      local:
+        - group:
+            name: developers
+            domain: {name: acme}
+""",
+        developers="member",
+    )
+
+    def __init__(self, site, provider):
+        self.cloud = site.cloud
+        self.provider = provider
+        self.variables = {"issuer": provider.issuer, "issuer_typo": f"{provider.issuer}/typo"}
+        self.secrets = {"client": {"clientSecret": SECRET}, "ca": {"ca.crt": self.cloud.authority.pem.decode()}}
+
+    @classmethod
+    @contextmanager
+    def serve(cls, site):
+        with oidc_provider(site.folder / "provider", site.cloud.authority, site.cloud.redirect_uri) as provider:
+            for person in cls.roles:
+                provider.people.put(f"id-of-{person}", {"preferred_username": person, "groups": [person]})
+            yield cls(site, provider)
+
+    def log_in(self, person):
+        link = self.cloud.websso(self.name)
+        return asyncio.run(self.provider.sign_in(self.cloud.new_browser(), link, f"id-of-{person}")).token

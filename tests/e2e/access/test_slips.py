@@ -1,0 +1,76 @@
+"""A slip in one line of a working backend is refused, held, harmless or warned about. Real logins are the judge."""
+
+import json
+
+import pytest
+
+from .sites import Operator, State25, State30
+from .slips import slips
+from .sources import OIDC, NestedSamba, OpenLDAP, Samba
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+CLOUDS = [(Operator, OpenLDAP), (Operator, NestedSamba), (Operator, OIDC), (State30, OpenLDAP), (State25, Samba)]
+IN_CI = {("ldap.users.nameAttribute", "omitted"), ("ldap.groups.filter", "value"), ("ldap.users.filter", "value")}
+
+
+def cases():
+    for cloud in CLOUDS:
+        site, source = cloud
+        for slip in slips(source.manifest):
+            is_in_ci = cloud == CLOUDS[0] and (slip.path, slip.kind) in IN_CI
+            marks = () if is_in_ci else pytest.mark.acceptance
+            yield pytest.param(cloud, slip, id=f"{site.__name__}-{source.__name__}-{slip}", marks=marks)
+
+
+@pytest.fixture(scope="module")
+def site(request, tmp_path_factory):
+    site_class, source_class = request.param
+    with site_class.open(tmp_path_factory.mktemp("slips")) as site, source_class.serve(site) as source:
+        site.attach(source)
+        site.working = site.access()
+        site.findings = findings(site, "old")
+
+        assert people_in(site.working) == {person for person, role in source.roles.items() if role is not None}
+        assert site.working >= {(person, role) for person, role in source.roles.items() if role}
+        yield site
+
+
+def people_in(access):
+    return {person for person, _ in access}
+
+
+def findings(site, folder):
+    """Return None if lint refuses the manifests."""
+    done = site.run(f"lint --old old {folder} -o json")
+    return None if done.returncode else {item["message"] for item in json.loads(done.stdout)["findings"]}
+
+
+@pytest.mark.parametrize(("site", "slip"), list(cases()), indirect=["site"], scope="module")
+def test_slip_changes_no_access_without_a_warning(site, slip, record_property):
+    site.write("new", slip.manifest)
+    warnings = findings(site, "new")
+    if warnings is None:
+        assert site.apply("new").returncode != 0
+        record_property("result", "refused")
+        return
+
+    try:
+        applied = site.apply("new")
+        access = site.access()
+    finally:
+        site.restore()
+
+    if access == site.working:
+        record_property("result", "held" if applied.returncode else "harmless")
+        return
+
+    output = applied.stdout + applied.stderr
+    assert site.access() == site.working, "the revert does not restore the access"
+    assert warnings - site.findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
+    record_property("result", "warned")
+
+    if slip.path.startswith(("ldap", "extraOptions")) and (losers := people_in(site.working - access)):
+        assert slip.kind == "value", f"a lost line has cost {losers} their access\n{output}"
+        assert slip.path != "ldap.groups.filter", f"a declared group is no longer found\n{output}"
+        assert f"AccessReduced: {len(losers)} of " in output

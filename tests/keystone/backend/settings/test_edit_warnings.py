@@ -1,0 +1,152 @@
+"""What two manifests alone show about an edit: what it omits, and whose access it may change."""
+
+from dataclasses import replace
+
+import pytest
+from tests.keystone.backend.ldap_edits import ldap_spec, options_edit
+from tests.real.directory import CORP
+
+from moorage.keystone.backend.settings.compare.ldap_options import access_warnings
+from moorage.keystone.backend.settings.mappings.rule_edits import rule_edit_warnings
+from moorage.keystone.types.federation import MappingRule
+from moorage.openstack.scripts.access_loss import Loss
+
+SUB = {"query_scope": "sub"}
+GROUPS = {"group_tree_dn": f"ou=groups,{CORP}"}
+FLAG = {"user_enabled_attribute": "active"}
+LOCK = FLAG | {"user_enabled_invert": "true", "user_enabled_default": "false"}
+NO_NAME = {"user_name_attribute": None}
+SCOPE = "spec.extraOptions[query_scope]"
+FILTER = "spec.ldap.users.filter"
+
+
+def only(query):
+    return {"user_filter": query}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "omitted"),
+    [
+        ({}, NO_NAME, ["user_name_attribute"]),
+        ({}, {"user_name_attribute": ""}, ["user_name_attribute"]),
+        ({}, {"user_name_attribute": "sn"}, []),
+        ({"user_name_attribute": "SN"}, NO_NAME, []),
+        (SUB, {"query_scop": "sub"}, ["query_scope"]),
+        (SUB, {"query_scope": "one"}, []),
+        ({"page_size": "5"}, {}, []),
+        ({}, FLAG, []),  # this drops only Moorage's own defaults
+        (FLAG, {}, ["user_enabled_attribute"]),
+        (LOCK, FLAG, ["user_enabled_default", "user_enabled_invert"]),
+    ],
+)
+def test_option_is_omitted_only_if_a_lost_line_changes_the_search(before, after, omitted):
+    assert options_edit(before, after).omitted == omitted
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "restored"),
+    [
+        (SUB, only("(a=1)"), SUB | only("(a=1)")),
+        (SUB, FLAG, SUB | FLAG),
+        (FLAG, {}, FLAG),
+        (FLAG, {"user_enabled_default": "false"}, FLAG | {"user_enabled_default": "false"}),
+    ],
+)
+def test_restoring_the_omitted_lines_keeps_the_stated_ones(before, after, restored):
+    assert options_edit(before, after).restored == options_edit({}, restored).declared
+
+
+def test_todays_search_uses_the_declared_connection():
+    moved = {"url": "ldap://other.test", "page_size": "5"}
+
+    assert options_edit(SUB, moved | only("(a=1)")).today == options_edit({}, moved | SUB).declared
+
+
+@pytest.mark.parametrize(
+    ("change", "needs_sample"),
+    [
+        ({"password": "new", "page_size": "5"}, False),
+        ({"url": "ldap://directory.test,ldap://standby.test"}, False),
+        (only(""), False),
+        ({"url": "ldap://other.test"}, True),
+        ({"user": "cn=other"}, True),
+        ({"user_mail_attribute": "title"}, True),
+    ],
+)
+def test_people_are_sampled_unless_only_the_connection_changes(change, needs_sample):
+    edit = options_edit({}, {})
+    changed = edit.declared | change
+
+    assert replace(edit, declared=changed).needs_sample is needs_sample
+    assert replace(edit, served=changed).needs_sample is needs_sample
+
+
+def test_objection_names_what_to_correct():
+    edit = options_edit(SUB, NO_NAME)
+
+    omission = edit.objection(Loss("many", is_by_omission=True))
+    assert f"{SCOPE} (default: one), spec.ldap.users.nameAttribute (default: sn)" in omission
+    assert SCOPE not in edit.objection(Loss("many", hides_group=True))
+
+
+WARNINGS = {
+    "a lost name attribute": ({}, NO_NAME, ["spec.ldap.users.nameAttribute: was removed", "(sn)", "their login"]),
+    "a lost scope": (SUB, {}, [f"{SCOPE}: was removed"]),
+    "a stated scope": (SUB, {"query_scope": "one"}, [f"{SCOPE}: changes to one"]),
+    "a wider scope": ({}, SUB, None),
+    "a lost filter": (only("(a=1)"), {}, [FILTER, "(none)", "more users"]),
+    "a first filter": ({}, only("(a=1)"), [FILTER]),
+    "one more alternative": (only("(&(a=1)(b=1))"), only("(&(a=1)(|(b=1)(b=2)))"), None),
+    "one alternative less": (only("(|(b=1)(b=2))"), only("(b=1)"), [FILTER]),
+    "one more exclusion": (only("(!(b=1))"), only("(!(|(b=1)(b=2)))"), [FILTER]),
+    "a first flag": (SUB, SUB | FLAG, ["spec.extraOptions[user_enabled_attribute]"]),
+    "a lost mail attribute": ({"user_mail_attribute": "title"}, {}, None),
+    "another server": ({}, {"url": "ldap://other.test"}, None),
+    "another ID, which has its own warning": (GROUPS, GROUPS | {"group_id_attribute": "ou"}, None),
+    "a parent tree with its subtrees": (SUB, SUB | {"user_tree_dn": CORP}, None),
+    "a parent tree without them": ({}, {"user_tree_dn": CORP}, ["spec.ldap.users.treeDN"]),
+    "another tree": (SUB, SUB | {"user_tree_dn": f"ou=other,{CORP}"}, ["spec.ldap.users.treeDN"]),
+    "a filter of a subtree": (SUB, SUB | only("(a=1)"), [FILTER]),
+    "first groups": ({}, GROUPS, None),
+    "lost groups": (GROUPS, {}, ["spec.ldap.groups: "]),
+    "a group filter": (GROUPS, GROUPS | {"group_filter": "(a=1)"}, ["spec.ldap.groups.filter", "their groups"]),
+}
+
+
+@pytest.mark.parametrize(("before", "after", "words"), WARNINGS.values(), ids=WARNINGS)
+def test_ldap_warning(before, after, words):
+    warnings = list(access_warnings(ldap_spec(**before), ldap_spec(**after)))
+
+    assert len(warnings) == (1 if words else 0), warnings
+    assert all(word in warnings[0] for word in words or ())
+
+
+def test_backend_of_another_type_has_no_ldap_warning():
+    other = ldap_spec().model_copy(update={"ldap": None})
+
+    assert [*access_warnings(other, ldap_spec()), *access_warnings(ldap_spec(), other)] == []
+
+
+def rule(claim="OIDC-groups", **condition):
+    remote = [{"type": "OIDC-sub"}, {"type": claim, **condition}]
+    return MappingRule.model_validate({"remote": remote, "local": [{"user": {"name": "{0}"}}]})
+
+
+@pytest.mark.parametrize(
+    ("declared", "warns"),
+    [
+        ([rule("OIDC-group", anyOneOf=["a", "b"])], True),
+        ([rule(anyOneOf=["a", "bb"])], True),
+        ([rule(anyOneOf=["a", "b"], regex=True)], True),
+        ([rule()], True),
+        ([rule("HTTP_OIDC_GROUPS", anyOneOf=["b", "a"])], False),
+        ([rule(anyOneOf=["a"])], False),
+        ([rule(anyOneOf=["a", "b", "c"])], False),
+        ([rule(anyOneOf=["a", "b"]), rule(anyOneOf=["c"])], False),
+        ([], False),
+    ],
+)
+def test_rule_warns_of_a_replaced_or_lost_condition(declared, warns):
+    paths = [text.partition(":")[0] for text in rule_edit_warnings([rule(anyOneOf=["a", "b"])], declared)]
+
+    assert paths == (["spec.mappings[0].remote"] if warns else [])
