@@ -10,22 +10,19 @@ from .sources import OIDC, NestedSamba, OpenLDAP, Samba
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-CLOUDS = [(Operator, OpenLDAP), (Operator, NestedSamba), (Operator, OIDC), (State30, OpenLDAP), (State25, Samba)]
-IN_CI = {("ldap.users.nameAttribute", "omitted"), ("ldap.groups.filter", "value"), ("ldap.users.filter", "value")}
+
+def pytest_generate_tests(metafunc):
+    cases = []
+    for slip in slips(metafunc.cls.source_class.manifest):
+        is_in_ci = (slip.path, slip.kind) in metafunc.cls.in_ci
+        cases.append(pytest.param(slip, id=str(slip), marks=() if is_in_ci else pytest.mark.acceptance))
+
+    metafunc.parametrize("slip", cases)
 
 
-def cases():
-    for cloud in CLOUDS:
-        site, source = cloud
-        for slip in slips(source.manifest):
-            is_in_ci = cloud == CLOUDS[0] and (slip.path, slip.kind) in IN_CI
-            marks = () if is_in_ci else pytest.mark.acceptance
-            yield pytest.param(cloud, slip, id=f"{site.__name__}-{source.__name__}-{slip}", marks=marks)
-
-
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="class")
 def site(request, tmp_path_factory):
-    site_class, source_class = request.param
+    site_class, source_class = request.cls.site_class, request.cls.source_class
     with site_class.open(tmp_path_factory.mktemp("slips")) as site, source_class.serve(site) as source:
         site.attach(source)
         site.working = site.access()
@@ -46,31 +43,54 @@ def findings(site, folder):
     return None if done.returncode else {item["message"] for item in json.loads(done.stdout)["findings"]}
 
 
-@pytest.mark.parametrize(("site", "slip"), list(cases()), indirect=["site"], scope="module")
-def test_slip_changes_no_access_without_a_warning(site, slip, record_property):
-    site.write("new", slip.manifest)
-    warnings = findings(site, "new")
-    if warnings is None:
-        assert site.apply("new").returncode != 0
-        record_property("result", "refused")
-        return
+class Slips:
+    in_ci = ()
 
-    try:
-        applied = site.apply("new")
-        access = site.access()
-    finally:
-        site.restore()
+    def test_slip_changes_no_access_without_a_warning(self, site, slip, record_property):
+        site.write("new", slip.manifest)
+        warnings = findings(site, "new")
+        if warnings is None:
+            assert site.apply("new").returncode != 0
+            record_property("result", "refused")
+            return
 
-    if access == site.working:
-        record_property("result", "held" if applied.returncode else "harmless")
-        return
+        try:
+            applied = site.apply("new")
+            access = site.access()
+        finally:
+            site.restore()
 
-    output = applied.stdout + applied.stderr
-    assert site.access() == site.working, "the revert does not restore the access"
-    assert warnings - site.findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
-    record_property("result", "warned")
+        if access == site.working:
+            record_property("result", "held" if applied.returncode else "harmless")
+            return
 
-    if slip.path.startswith(("ldap", "extraOptions")) and (losers := people_in(site.working - access)):
-        assert slip.kind == "value", f"a lost line has cost {losers} their access\n{output}"
-        assert slip.path != "ldap.groups.filter", f"a declared group is no longer found\n{output}"
-        assert f"AccessReduced: {len(losers)} of " in output
+        output = applied.stdout + applied.stderr
+        assert site.access() == site.working, "the revert does not restore the access"
+        assert warnings - site.findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
+        record_property("result", "warned")
+
+        if slip.path.startswith(("ldap", "extraOptions")) and (losers := people_in(site.working - access)):
+            assert slip.kind == "value", f"a lost line has cost {losers} their access\n{output}"
+            assert slip.path != "ldap.groups.filter", f"a declared group is no longer found\n{output}"
+            assert f"AccessReduced: {len(losers)} of " in output
+
+
+class TestOperatorWithOpenLDAP(Slips):
+    site_class, source_class = Operator, OpenLDAP
+    in_ci = (("ldap.users.nameAttribute", "omitted"), ("ldap.groups.filter", "value"), ("ldap.users.filter", "value"))
+
+
+class TestOperatorWithSamba(Slips):
+    site_class, source_class = Operator, NestedSamba
+
+
+class TestOperatorWithOIDC(Slips):
+    site_class, source_class = Operator, OIDC
+
+
+class TestState30WithOpenLDAP(Slips):
+    site_class, source_class = State30, OpenLDAP
+
+
+class TestState25WithSamba(Slips):
+    site_class, source_class = State25, Samba
