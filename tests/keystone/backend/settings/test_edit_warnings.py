@@ -100,6 +100,7 @@ WARNINGS = {
     "one alternative less": (only("(|(b=1)(b=2))"), only("(b=1)"), [FILTER]),
     "one more exclusion": (only("(!(b=1))"), only("(!(|(b=1)(b=2)))"), [FILTER]),
     "a first flag": (SUB, SUB | FLAG, ["spec.extraOptions[user_enabled_attribute]"]),
+    "a lost flag": (FLAG, {}, ["spec.extraOptions[user_enabled_attribute]: was removed"]),
     "a lost mail attribute": ({"user_mail_attribute": "title"}, {}, None),
     "another server": ({}, {"url": "ldap://other.test"}, None),
     "another ID, which has its own warning": (GROUPS, GROUPS | {"group_id_attribute": "ou"}, None),
