@@ -56,7 +56,11 @@ EMULATION = "user_enabled_emulation = true\nuser_enabled_emulation_dn = "
 
 @pytest.fixture(scope="module")
 def directory(tmp_path_factory):
-    with corp(tmp_path_factory.mktemp("ldap"), users=2000, more_ldif=GROUP) as running:
+    people = "".join(
+        f"dn: uid=u{number},ou=people,{CORP}\nobjectClass: inetOrgPerson\nuid: u{number}\ncn: x\nsn: s{number}\n\n"
+        for number in range(2000)
+    )
+    with corp(tmp_path_factory.mktemp("ldap"), users=0, more_ldif=people + GROUP) as running:
         yield running
 
 
