@@ -4,11 +4,14 @@ from dataclasses import replace
 
 import pytest
 from tests.keystone.backend.ldap_edits import ldap_spec, options_edit
+from tests.keystone.external import federated
 from tests.real.directory import CORP
 
+from moorage.keystone.backend.settings.compare.edits import risky_edits
 from moorage.keystone.backend.settings.compare.ldap_options import access_warnings
 from moorage.keystone.backend.settings.mappings.rule_edits import rule_edit_warnings
-from moorage.keystone.types.federation import MappingRule
+from moorage.keystone.types.backend import KIND
+from moorage.keystone.types.federation import DEFAULT_SCOPES, MappingRule
 from moorage.openstack.scripts.access_loss import Loss
 
 SUB = {"query_scope": "sub"}
@@ -151,3 +154,11 @@ def test_rule_warns_of_a_replaced_or_lost_condition(declared, warns):
     paths = [text.partition(":")[0] for text in rule_edit_warnings([rule(anyOneOf=["a", "b"])], declared)]
 
     assert paths == (["spec.mappings[0].remote"] if warns else [])
+
+
+@pytest.mark.parametrize("setting", [{"scopes": [*DEFAULT_SCOPES, "groups"]}, {"caBundleSecretRef": {"name": "ca"}}])
+def test_provider_setting_warns_only_when_it_is_removed(setting):
+    with_it, without_it = (KIND.parse(federated.oidc(**fields)).spec for fields in (setting, {}))
+
+    assert [text.partition(":")[0] for text in risky_edits(with_it, without_it)] == [f"spec.oidc.{min(setting)}"]
+    assert list(risky_edits(without_it, with_it)) == []
