@@ -2,6 +2,7 @@
 
 import json
 import os
+import socket
 from contextlib import contextmanager
 from string import Template
 
@@ -95,11 +96,7 @@ class State30(Site):
     @classmethod
     @contextmanager
     def open(cls, folder):
-        options = {"release": cls.release, "domain_configurations_from_database": True, "start": False}
-        with existing_cloud(folder / "cloud", **options) as cloud:
-            # A cached user or role would hide the effect of an edit for minutes.
-            (cloud.settings / "site.conf").write_text("[identity]\ncaching = false\n[role]\ncaching = false\n")
-            cloud.start()
+        with existing_cloud(folder / "cloud", release=cls.release, domain_configurations_from_database=True) as cloud:
             cloud.admin("POST", "/projects", {"project": {"name": PROJECT, "domain_id": "default"}})
             yield cls(folder, cloud)
 
@@ -110,6 +107,13 @@ class State30(Site):
     def attach(self, source):
         (self.cloud.etc / "ldap-ca.pem").write_text(source.secrets.get("ca", {}).get("ca.crt", ""))
         super().attach(source)
+
+    def access(self):
+        """A cached user or role would hide the effect of an edit for minutes."""
+        with socket.create_connection(("127.0.0.1", self.cloud.memcached_port)) as memcached:
+            memcached.sendall(b"flush_all\r\n")
+            assert memcached.recv(16) == b"OK\r\n"
+        return super().access()
 
     def others(self):
         spec = {

@@ -162,3 +162,13 @@ def test_provider_setting_warns_only_when_it_is_removed(setting):
 
     assert [text.partition(":")[0] for text in risky_edits(with_it, without_it)] == [f"spec.oidc.{min(setting)}"]
     assert list(risky_edits(without_it, with_it)) == []
+
+
+def test_rule_warns_of_a_lost_user_name():
+    named, unnamed = (
+        MappingRule.model_validate({"remote": [{"type": "OIDC-sub"}], "local": [{"user": {"id": "{0}", **name}}]})
+        for name in ({"name": "user-{0}"}, {})
+    )
+
+    assert [text.partition(":")[0] for text in rule_edit_warnings([named], [unnamed])] == ["spec.mappings[0].local"]
+    assert list(rule_edit_warnings([unnamed], [named])) == []
