@@ -79,8 +79,8 @@ class Operator(Site):
     def authenticate(self, method, credential, project=""):
         return self.cloud.authenticate(method, credential, project)
 
-    def apply(self, name):
-        done = self.run(f"apply -f {name} --wait --timeout 5m")
+    def apply(self, name, timeout="5m"):
+        done = self.run(f"apply -f {name} --wait --timeout {timeout}")
         poll(self._has_one_pod, what="the rollout has ended", limit=300, interval=0.5)
         return done
 
@@ -130,7 +130,7 @@ class State30(Site):
         auth = {"identity": {"methods": [method], method: credential}, **scope}
         return requests.post(f"{self.cloud.url}/auth/tokens", json={"auth": auth}, timeout=60)
 
-    def apply(self, name):
+    def apply(self, name, timeout=None):
         return self.run(f"apply -f {name} --os-cloud {CLOUD} --state state.json --yes")
 
 

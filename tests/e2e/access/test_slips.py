@@ -55,7 +55,8 @@ class Slips:
             return
 
         try:
-            applied = site.apply("new")
+            # A wait outlasts a missing project, which may still be created. Roles need no rollout.
+            applied = site.apply("new", timeout="30s" if slip.path.startswith("groups") else "5m")
             access = site.access()
         finally:
             site.restore()

@@ -88,7 +88,7 @@ def test_objection_names_what_to_correct():
     edit = options_edit(SUB, NO_NAME)
 
     omission = edit.objection(Loss("many", is_by_omission=True))
-    assert f"{SCOPE} (default: one), spec.ldap.users.nameAttribute (default: sn)" in omission
+    assert f"{SCOPE} (now sub, default one), spec.ldap.users.nameAttribute (now uid, default sn)" in omission
     assert SCOPE not in edit.objection(Loss("many", hides_group=True))
 
 

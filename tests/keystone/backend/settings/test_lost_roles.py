@@ -29,3 +29,21 @@ def test_edit_with(case, before, after, warns):
     paths = [warning.partition(":")[0] for warning in _edit_warnings(KIND.parse(new), old)]
 
     assert paths == (["spec.groups"] if warns else [])
+
+
+@pytest.mark.parametrize(
+    ("edit", "paths"),
+    [
+        ({"groups": [STAFF, {"name": "ops"}]}, ["spec.groups[1]"]),
+        ({"groups": [STAFF, group("ops"), {"name": "new"}]}, []),
+        ({"roleOwnership": None}, ["spec.roleOwnership"]),
+        ({"roleOwnership": "Assigned"}, []),
+    ],
+)
+def test_lost_line_warns_and_a_stated_value_does_not(edit, paths):
+    old = backend_of({})
+    del old["status"]
+    old["spec"] |= {"groups": [STAFF, group("ops", "admin")], "roleOwnership": "All"}
+    new = old | {"spec": old["spec"] | edit}
+
+    assert [warning.partition(":")[0] for warning in _edit_warnings(KIND.parse(new), old)] == paths

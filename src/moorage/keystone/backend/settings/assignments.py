@@ -88,12 +88,24 @@ def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
 
 
 def lost_roles_warnings(old: Spec, new: Spec) -> Iterator[str]:
-    """Warn if an edit leaves no role at all. An empty list is deliberate, while a missing one may be a lost line."""
-    if not assignments_of(old) or assignments_of(new):
-        return
+    """An empty list or a stated default is deliberate, while a missing one may be a lost line."""
+    if old.role_ownership == "All" and new.role_ownership is None:
+        yield "spec.roleOwnership: was removed, so roles that others assign will stay; if you mean that, write Assigned"
 
-    has_empty_lists = all(() in (group.role_assignments, group.extra_role_assignments) for group in new.groups or ())
-    if new.groups is None or not has_empty_lists:
+    had_roles = {item.group for item in assignments_of(old)}
+    without_lists = {
+        group.name: index
+        for index, group in enumerate(new.groups or ())
+        if group.role_assignments is None and group.extra_role_assignments is None
+    }
+
+    if assignments_of(new):
+        for name in sorted(had_roles & without_lists.keys()):
+            yield (
+                f"spec.groups[{without_lists[name]}]: has no role left, so the members of {name!r} lose its access;"
+                " if you mean that, write roleAssignments: []"
+            )
+    elif had_roles and (new.groups is None or without_lists):
         yield "spec.groups: no role is left, so all members lose their access; if you mean that, write groups: []"
 
 

@@ -95,8 +95,11 @@ class OptionsEdit:
         if not loss.is_by_omission:
             return f"{loss.summary}. Correct the settings, or remove those groups from spec.groups"
 
-        defaults = ", ".join(f"{path_of(name)} (default: {self.shown(name)})" for name in self.omitted)
-        return f"{loss.summary}, because the edit omits {defaults}. Restore each omitted line, or state its default"
+        omitted = ", ".join(
+            f"{path_of(name)} (now {escaped(self.served[name])}, default {self.shown(name)})" for name in self.omitted
+        )
+        fix = "Restore the omitted lines. If these users should lose their access, state the default instead"
+        return f"{loss.summary}, because the edit omits {omitted}. {fix}"
 
     def shown(self, name: str) -> str:
         return escaped(self.after.get(name, "")) or "none"
