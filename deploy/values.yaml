@@ -29,6 +29,10 @@ clustersNamespace: c5c3-clusters
 # With `watchNamespace`, set this to let the operator read those Secrets. The namespace must exist.
 clustersNamespaceAccess: false
 
+# Add the ClusterRoles moorage-view and moorage-edit to the cluster's `view`, `edit` and `admin`, so that a namespace's editors can
+# create Moorage's resources there. If false, bind the two roles yourself.
+aggregateClusterRoles: true
+
 # The cluster's DNS domain.
 clusterDomain: cluster.local
 
@@ -49,6 +53,8 @@ webhooks:
   # If empty, the operator generates and renews one.
   certManagerIssuer: ""
   certManagerIssuerKind: Issuer
+  # The API group of an external issuer, such as awspca.cert-manager.io for the kind AWSPCAClusterIssuer.
+  certManagerIssuerGroup: ""
 
 # Defaults for Pocket-ID resources. A variable of the same purpose in `env` takes priority.
 operator:
@@ -63,6 +69,9 @@ operator:
 # Further environment variables of the operator: RESYNC_INTERVAL, TZ and others (docs/reference/pocketid.md, "Operator settings"), SSL_CERT_FILE.
 # Proxies are not used, whatever is set.
 env: []
+# Further volumes of the operator, such as a ConfigMap with the CA file that SSL_CERT_FILE names.
+extraVolumes: []
+extraVolumeMounts: []
 
 resources:
   requests: {cpu: 50m, memory: 128Mi}

@@ -21,6 +21,12 @@
     {{- end }}
   {{- end }}
   {{- $_ := set $object "rules" $cluster }}
+  {{- /* moorage-view is included, because `view` is part of `edit`. After --reuse-values, the value can be missing. */}}
+  {{- if eq (toString $.Values.aggregateClusterRoles) "false" }}
+    {{- range $label, $_ := $object.metadata.labels }}
+      {{- if hasPrefix "rbac.authorization.k8s.io/aggregate-to-" $label }}{{ $_ := unset $object.metadata.labels $label }}{{ end }}
+    {{- end }}
+  {{- end }}
   {{- if $namespaced }}{{ $_ := set $roles "moorage-watched" (dict "namespace" $watched "rules" $namespaced) }}{{ end }}
 {{- end }}
 {{- if ne $object.kind "Namespace" }}

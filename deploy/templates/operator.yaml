@@ -112,11 +112,13 @@ spec:
             {{- if and .Values.webhooks.enabled .Values.webhooks.certManagerIssuer }}
             - {name: webhook, mountPath: /etc/moorage/webhook, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
         {{- if and .Values.webhooks.enabled .Values.webhooks.certManagerIssuer }}
         - {name: webhook, secret: {secretName: moorage-webhook}}
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- if gt (int .Values.replicas) 1 }}
 ---
 apiVersion: policy/v1

@@ -6,6 +6,15 @@
 {{- if not (or $service.enabled (include "moorage.selected" . | fromYaml).kinds) }}
 {{- fail "systems: nothing to install. Enable a system, or set delegationService.enabled=true" }}
 {{- end }}
+{{- $builtInIssuer := eq (.Values.webhooks.certManagerIssuerGroup | default "cert-manager.io") "cert-manager.io" }}
+{{- if and $builtInIssuer (not (has .Values.webhooks.certManagerIssuerKind (list "Issuer" "ClusterIssuer"))) }}
+{{- fail "webhooks.certManagerIssuerKind: use Issuer or ClusterIssuer, or set webhooks.certManagerIssuerGroup for an external issuer" }}
+{{- end }}
+{{- range .Values.extraVolumes }}
+{{- if has .name (list "tmp" "webhook") }}
+{{- fail (printf "extraVolumes: '%s' is the name of one of the chart's own volumes. Rename it" .name) }}
+{{- end }}
+{{- end }}
 {{- range $field, $labels := dict "podLabels" .Values.podLabels "delegationService.podLabels" $service.podLabels }}
 {{- range $name, $_ := $labels }}
 {{- if hasPrefix "app.kubernetes.io/" $name }}

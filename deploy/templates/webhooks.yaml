@@ -40,6 +40,6 @@ metadata:
 spec:
   secretName: moorage-webhook
   dnsNames: [moorage-webhook.{{ .Release.Namespace }}.svc, moorage-webhook.{{ .Release.Namespace }}.svc.{{ include "moorage.clusterDomain" . }}]
-  issuerRef: {name: {{ .Values.webhooks.certManagerIssuer }}, kind: {{ .Values.webhooks.certManagerIssuerKind }}}
+  issuerRef: {name: {{ .Values.webhooks.certManagerIssuer }}, kind: {{ .Values.webhooks.certManagerIssuerKind }}{{ with .Values.webhooks.certManagerIssuerGroup }}, group: {{ . }}{{ end }}}
 {{- end }}
 {{- end }}

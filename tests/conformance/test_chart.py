@@ -162,6 +162,39 @@ def test_the_platform_can_assign_the_ids_of_all_pods(value, fixed):
         assert context["runAsNonRoot"]
 
 
+@pytest.mark.parametrize(("issuer", "own"), [("", ["tmp"]), ("ca", ["tmp", "webhook"])])
+def test_operator_mounts_extra_volumes_beside_its_own(issuer, own):
+    documents = rendered(
+        f"webhooks.certManagerIssuer={issuer}",
+        "extraVolumes[0].name=ca,extraVolumes[0].configMap.name=site-ca",
+        "extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/etc/moorage/ca",
+    )
+    [volumes] = (item["spec"]["template"]["spec"]["volumes"] for item in documents if item["kind"] == "Deployment")
+    mounts = container(documents)["volumeMounts"]
+
+    assert [item["name"] for item in volumes] == [item["name"] for item in mounts] == [*own, "ca"]
+    assert volumes[-1]["configMap"] == {"name": "site-ca"}
+    assert mounts[-1]["mountPath"] == "/etc/moorage/ca"
+
+
+@pytest.mark.parametrize("issuer", [{"kind": "ClusterIssuer"}, {"kind": "StepIssuer", "group": "certmanager.step.sm"}])
+def test_certificate_names_its_issuer(issuer):
+    settings = (f"webhooks.certManagerIssuer{field.title()}={value}" for field, value in issuer.items())
+    documents = rendered("webhooks.certManagerIssuer=ca", *settings)
+
+    [certificate] = (item for item in documents if item["kind"] == "Certificate")
+    assert certificate["spec"]["issuerRef"] == {"name": "ca", **issuer}
+
+
+def test_roles_can_stay_out_of_the_clusters_default_roles():
+    default = [item for item in rendered() if item["kind"] == "ClusterRole"]
+    separate = [item for item in rendered("aggregateClusterRoles=false") if item["kind"] == "ClusterRole"]
+
+    assert "aggregate-to-" in json.dumps(default)
+    assert "aggregate-to-" not in json.dumps(separate)
+    assert [role["rules"] for role in separate] == [role["rules"] for role in default]
+
+
 def test_chart_passes_only_options_that_moorage_run_has() -> None:
     known = subprocess.run(
         [sys.executable, "-m", "moorage.cli", "run", "--help"],
@@ -185,6 +218,8 @@ def test_chart_passes_only_options_that_moorage_run_has() -> None:
         ("systems.cinder=false,kinds={Cinder}", "systems.cinder"), (",".join(NO_OPERATOR), "systems: nothing"),
         ("delegationService.enabled=true", "'public_endpoint'"), ("image.repository=host:5000/moorage:1", "/image/repository"),
         ("federationMetadataAllowCIDRs={10.0.0.0/33}", "/federationMetadataAllowCIDRs/0"),
+        ("webhooks.certManagerIssuerKind=StepIssuer", "certManagerIssuerGroup"), ("aggregateClusterRoles=no", "/aggregateClusterRoles"),
+        ("extraVolumes[0].name=tmp", "extraVolumes: 'tmp'"), ("extraVolumeMounts[0].name=ca", "'mountPath'"),
     ],
 )  # fmt: skip
 def test_invalid_value_is_refused_by_name(setting: str, named: str) -> None:
@@ -324,6 +359,10 @@ def test_the_chart_renders_without_the_values_added_since_the_first_release():
         "affinity",
         "platformAssignsUIDs",
         "delegationService",
+        "aggregateClusterRoles",
+        "extraVolumes",
+        "extraVolumeMounts",
+        "webhooks.certManagerIssuerGroup",
     )
     documents = rendered(*(f"{name}=null" for name in added))
     assert [item for item in documents if item["kind"] != "Deployment"] == [
