@@ -28,7 +28,7 @@ _DOMAINS: Final = "moorage-keystone-domains"
 _FEDERATION: Final = "moorage-keystone-federation"
 _INCLUDE: Final = "moorage-keystone-include"
 _CEPH: Final = "moorage-cinder-ceph"
-_INCLUDE_FILE: Final = "/etc/apache2/conf-enabled/moorage.conf"
+_APACHE_DIR: Final = "/etc/apache2/conf-enabled"
 _KEEP: Final = {"helm.sh/resource-policy": "keep"}
 """Exports of 0.3.0 made these Secrets part of the release, so the next upgrade would delete them."""
 
@@ -114,7 +114,8 @@ def _keystone(identity: Identity, current: Deployment) -> Output:
         # Values can only replace the whole virtual host, so it inherits the directives from the server instead.
         secrets += [web_secret, secret(_INCLUDE, {"include": f"{identity_parts.INCLUDE}\n".encode()})]
         volumes += [web_volume, volume(_INCLUDE)]
-        mounts += [web_mount, mount(_INCLUDE, _INCLUDE_FILE) | {"subPath": "include"}]
+        apache_dir = current.variable("conf_dir").text(_APACHE_DIR).rstrip("/")
+        mounts += [web_mount, mount(_INCLUDE, f"{apache_dir}/moorage.conf") | {"subPath": "include"}]
 
     if secrets:
         settings |= _restart_trigger(secrets)

@@ -36,6 +36,7 @@ def layout(cloud: Cloud) -> Output:
     if cloud.identity:
         if template := _keystone_template(cloud.identity, secrets):
             spec["keystone"] = {"template": template}
+            yield Step("Check the release: Keystone's extraMounts need RHOSO 18.0 feature release 3 or later.")
         yield from conflicts.other_domain_folder(cloud.identity, cloud.current)
         yield from identity_parts.domain_requests(cloud.identity)
         yield from identity_parts.create_domains(cloud.identity, cloud.current)

@@ -11,6 +11,7 @@ from moorage.keystone.service.conf import DEFAULT_METHODS
 
 from . import kolla_federation
 from .deployment import Deployment, Section
+from .kubernetes import as_options
 from .values import Value
 
 _KOLLA_BACKENDS: Final = (
@@ -74,7 +75,7 @@ def add_openstack_ansible(deployment: Deployment, documents: Sequence[Value]) ->
         for name in ("cinder_backends", "cinder_cinder_conf_overrides", "keystone_keystone_conf_overrides"):
             for section, options in scope.get(name).fields().items():
                 if section != "limit_container_types":
-                    deployment.add_options(section, options.place, options.fields())
+                    deployment.add_options(section, options.place, as_options(options))
 
     if documents:
         _openstack_ansible_keystone(deployment, documents[0].file)
@@ -98,6 +99,16 @@ def _openstack_ansible_keystone(deployment: Deployment, file: str) -> None:
         deployment.add_default("federation", "sso_callback_template", page.text(), page.place)
 
 
+def ceph_monitors(deployment: Deployment) -> Value:
+    """Return OpenStack-Ansible's `ceph_mons`, or the inventory group that is its default.
+
+    Release 2026.1 renamed the group, and a cloud with availability zones has one with a prefix for each.
+    """
+    groups = (name for name in deployment.variables if name.endswith(("ceph-mon_hosts", "ceph_mon_hosts")))
+    candidates = map(deployment.variable, ("ceph_mons", *groups))
+    return next((value for value in candidates if value.data), Value())
+
+
 def _openstack_ansible_cinder(deployment: Deployment) -> None:
     variable = deployment.variable
     switch = variable("cinder_active_active_cluster")
@@ -110,7 +121,7 @@ def _openstack_ansible_cinder(deployment: Deployment) -> None:
         if "/moorage/" not in entry.get("keyring_src").text():
             deployment.add_generated_keyring(PurePath(entry.get("keyring_dest").text()).name, entry.place)
 
-    source = variable("ceph_keyrings_dir") if variable("ceph_keyrings_dir").is_set else variable("ceph_mons")
+    source = variable("ceph_keyrings_dir") if variable("ceph_keyrings_dir").is_set else ceph_monitors(deployment)
     if source.data and not (isinstance(source.data, str) and "/moorage/" in source.data):
         name = keyring_name(variable("ceph_cluster_name").text("ceph"), variable("cinder_ceph_client").text("cinder"))
         deployment.add_generated_keyring(name, source.place)

@@ -19,9 +19,11 @@ _OURS: Final = "moorage"
 def add_helm(deployment: Deployment, documents: Sequence[Value]) -> None:
     for values in without_file_holders(deployment, documents):
         conf = values.get("conf")
+        if not conf.fields().keys() & {"cinder", "backends", "horizon"}:  # those charts have their own Apache
+            deployment.variables |= conf.get("software", "apache2").fields()
         for file in ("keystone", "cinder", "backends"):
             for section, options in conf.get(file).fields().items():
-                deployment.add_options(section, options.place, _as_options(options))
+                deployment.add_options(section, options.place, as_options(options))
         for name, domain in conf.get("ks_domains").fields().items():
             deployment.domains[name] = Section(domain.place, domain.get("ldap").fields())
         files.add_apache(deployment, files.embedded(conf.get("wsgi_keystone")))
@@ -32,8 +34,8 @@ def add_helm(deployment: Deployment, documents: Sequence[Value]) -> None:
     _add_chart_backends(deployment, documents)
 
 
-def _as_options(section: Value) -> dict[str, Value]:
-    """The charts join a list with commas."""
+def as_options(section: Value) -> dict[str, Value]:
+    """The charts, like OpenStack-Ansible's overrides, join a list with commas."""
     options = section.fields()
     for name in options.keys() & {"methods", "enabled_backends"}:
         value = options[name]
