@@ -80,3 +80,12 @@ def test_unreadable_variables_are_not_checked(tmp_path, name, content):
     current = read(tmp_path, {name: content})
     assert [note.file for note in current.unread] == [str(tmp_path / "kolla" / name)]
     assert current.kolla.has_globals == (name != "globals.yml")
+
+
+@pytest.mark.parametrize("secret", ["a{#b#}c", "a{%b", "a{{b}}c"])
+@pytest.mark.parametrize(("tag", "template"), [("", None), ("!unsafe", "{{ corp_password }}")])
+def test_variable_that_ansible_would_change_is_not_used(tmp_path, secret, tag, template):
+    current = read(tmp_path, {"passwords.yml": f"corp_password: {tag} '{secret}'"})
+
+    assert secret_template(current, secret, None) == template
+    assert secret_template(current, secret, password(current)) == template

@@ -145,3 +145,9 @@ def test_edited_variables_are_kept(run):
 
     assert (result.out / VARIABLES).read_text() == edited
     assert reasons(run(NO_BACKEND)) == ["BackendRemoved"]
+
+
+def test_monitors_in_a_template_are_no_other_cluster(run):
+    loop = "[global]\nmon host = {% for host in groups.ceph %}{{ host }},{% endfor %}\n"
+
+    assert reasons(run(rbd(), WITH_CEPH | {"config/cinder/ceph.conf": loop})) == []

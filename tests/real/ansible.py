@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -11,7 +12,7 @@ from tests.real.environments import ROOT, environment
 
 from moorage.core.meta import JsonObject
 
-LOCK = ROOT / "locks/kolla-ansible.txt"
+LOCKS = {21: ROOT / "locks/kolla-ansible-21.txt", 22: ROOT / "locks/kolla-ansible.txt"}
 _FACTS = {
     "architecture": "x86_64",
     "distribution": "Debian",
@@ -23,8 +24,10 @@ _FACTS = {
 }
 
 
-def run_tasks(folder: Path, tasks: list[JsonObject], *variable_files: Path, inventory: str = "localhost,") -> None:
-    venv = environment(LOCK)
+def run_tasks(
+    folder: Path, tasks: list[JsonObject], *variable_files: Path, inventory: str = "localhost,", release: int = 22
+) -> None:
+    venv = environment(LOCKS[release])
     local = {"ansible_become": False, "ansible_python_interpreter": str(venv / "bin/python"), "ansible_facts": _FACTS}
     (folder / "local.yml").write_text(yaml.safe_dump(local))
     (folder / "play.yml").write_text(yaml.safe_dump([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
@@ -43,12 +46,12 @@ def run_tasks(folder: Path, tasks: list[JsonObject], *variable_files: Path, inve
     assert result.returncode == 0, result.stdout[-3000:] + result.stderr[-1000:]
 
 
-def run_kolla(folder: Path, config: Path, roles: dict[str, str]) -> Path:
+def run_kolla(folder: Path, config: Path, roles: dict[str, str], release: int = 22) -> Path:
     """Run a task file of each role on `config`, which is like /etc/kolla. Return the folder of the hosts' files.
 
-    Each password is its variable's name.
+    Each of kolla-ansible's own passwords is its variable's name. The inventory is all-in-one, in `config`/inventory.
     """
-    share = environment(LOCK) / "share/kolla-ansible"
+    share = environment(LOCKS[release]) / "share/kolla-ansible"
     folder.mkdir()
     for name in ("action_plugins", "filter_plugins", "group_vars", "library", "module_utils", "roles", "templates"):
         (folder / name).symlink_to(share / "ansible" / name)
@@ -67,6 +70,10 @@ def run_kolla(folder: Path, config: Path, roles: dict[str, str]) -> Path:
     (folder / "test.yml").write_text(yaml.safe_dump(variables))
 
     tasks = [{"include_role": {"name": role, "tasks_from": file}} for role, file in roles.items()]
-    inventory = str(share / "ansible/inventory/all-in-one")
-    run_tasks(folder, tasks, config / "globals.yml", folder / "test.yml", inventory=inventory)
+    (config / "inventory").mkdir(exist_ok=True)
+    inventory = str(shutil.copy(share / "ansible/inventory/all-in-one", config / "inventory"))
+
+    # This is the order in which the command `kolla-ansible` passes them.
+    files = [config / "globals.yml", *config.glob("passwords.yml"), *sorted(config.glob("globals.d/*.yml"))]
+    run_tasks(folder, tasks, *files, folder / "test.yml", inventory=inventory, release=release)
     return folder / "node"

@@ -14,7 +14,7 @@ from moorage.render.ini import encode, render_ini
 from . import volume_parts
 from .current.deployment import Deployment, Source
 from .current.files import monitors
-from .current.values import Value
+from .current.values import JINJA_OPENING, Value
 from .kolla_files import CONFIG, copied, jinja_literal, merged, require_release
 from .manifests import to_yaml
 from .model import Conflict, File, Output, Step
@@ -60,6 +60,17 @@ def layout(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
         yield from _first_ceph_output(pools, current)
         yield from other_users(pools, current)
     yield from host_steps(backends, current)
+    yield from own_list_steps(backends, current)
+
+
+def own_list_steps(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Step]:
+    """The site's own enabled_backends replaces the list that kolla-ansible builds from its variables."""
+    enabled = current.option("DEFAULT", "enabled_backends")
+    listed = enabled.text().replace(" ", "").split(",")
+    missing = ",".join(backend.name for backend in backends if backend.name not in listed)
+
+    if enabled.is_set and missing:
+        yield Step(f"Add `{missing}` to enabled_backends at {enabled.place}, which replaces kolla-ansible's list.")
 
 
 def host_steps(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Step]:
@@ -151,6 +162,9 @@ def _cluster_file(cluster: str, config: str, current: Deployment) -> Output:
     name = f"cinder/{cluster}.conf"
     existing = current.file(name) or current.file(f"cinder/cinder-volume/{cluster}.conf")
     if existing and existing.text != config:
+        if any(map(JINJA_OPENING.search, monitors(existing))):
+            yield Step(f"Keep {existing.label}, and check that the template of its mon_host names the same cluster.")
+            return
         if monitors(existing) & monitors(Source(name, PurePath(name), config)):
             yield Step(f"Keep {existing.label}, and check that its mon_host is up to date.")
             return

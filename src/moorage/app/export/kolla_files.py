@@ -8,11 +8,10 @@ from typing import Final
 from moorage.keystone.export import Domain
 from moorage.runtime.manifests.files import Note
 
-from .current.deployment import Deployment
+from .current.deployment import Deployment, Kolla
 from .current.kolla import secret_template
-from .current.values import Value
+from .current.values import JINJA_OPENING, Value
 from .identity_parts import BIND_OPTIONS
-from .manifests import JINJA_OPENING
 from .model import Conflict, File, Output, Step
 from .reasons import Reason
 
@@ -58,12 +57,24 @@ def kept_template(secret: Value) -> Step:
 
 def plain_password(domain: Domain, current: Deployment) -> Output:
     if current.kolla and not reference(domain, "password", current):
-        fix = "to keep it out, store it in exactly one variable of passwords.yml, and export again"
+        fix = how_to_hide(domain.options["password"], current.kolla)
         yield Note(domain.file_name, f"has the bind password in plain text; {fix}")
 
 
+def how_to_hide(secret: str, kolla: Kolla) -> str:
+    tag = " with the tag !unsafe" if JINJA_OPENING.search(secret) else ""
+    when = "" if kolla.passwords else " while that file is decrypted"
+    return f"to keep it out, store it{tag} in exactly one variable of passwords.yml, and export again{when}"
+
+
+def release_of(current: Deployment) -> str:
+    """Return a release such as 2026.1, or "" if the variables name none."""
+    release = current.variable("openstack_release").text()
+    return release if re.match(r"\d{4}\.\d", release) else ""
+
+
 def require_release(current: Deployment, oldest: str, feature: str) -> Output:
-    release = current.variable("openstack_release")
-    if re.match(r"\d{4}\.\d", release.text()) and release.text() < oldest:
+    release = release_of(current)
+    if release and release < oldest:
         why = f"{feature} needs kolla-ansible for OpenStack {oldest} or later; upgrade first"
-        yield Conflict(Reason.SETTING_INCOMPATIBLE, release.place, why)
+        yield Conflict(Reason.SETTING_INCOMPATIBLE, current.variable("openstack_release").place, why)

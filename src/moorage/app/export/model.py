@@ -38,6 +38,8 @@ class File:
     secret: bool = False
     in_place: bool = False
     """Whether the output folder is the deployment tool's own, which keeps no secrets apart."""
+    variables: tuple[str, ...] = ()
+    """The names of the Ansible variables that it sets for all hosts."""
 
     @property
     def path(self) -> str:

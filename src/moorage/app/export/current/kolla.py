@@ -15,10 +15,10 @@ from moorage.keystone.importing.oidc_settings import SYSTEM_CAS
 from moorage.render.ini import encode
 from moorage.runtime.manifests.files import Note, text_of
 
-from . import files
+from . import files, inventory
 from .deployment import Deployment, Kolla, Source
 from .references import ESCAPE_DOLLARS, Variables
-from .values import Rendered, Value
+from .values import Rendered, Value, changes_in_ansible
 
 INCLUDE_BACKENDS: Final = "{% include 'moorage-backends.conf' ignore missing %}"
 """The line that adds an export's sections to the operator's cinder-volume.conf."""
@@ -68,8 +68,8 @@ def read_variables(deployment: Deployment, folder: Path, paths: Sequence[Path], 
         (kolla.passwords if values[-1].file == str(passwords) else deployment.variables)[name] = values[-1]
 
 
-def _precedence(path: Path) -> int:
-    return 0 if any(map(path.match, files.INVENTORY)) else {"globals.yml": 1, "passwords.yml": 2}.get(path.name, 3)
+def _precedence(path: Path) -> tuple[object, int]:
+    return inventory.precedence(path), {"globals.yml": 0, "passwords.yml": 1}.get(path.name, 2)
 
 
 def _fields(deployment: Deployment, path: Path, *, strict: bool) -> dict[str, Value] | None:
@@ -82,7 +82,8 @@ def _fields(deployment: Deployment, path: Path, *, strict: bool) -> dict[str, Va
     except InputError as error:
         if strict:
             raise InputError(error.what, f"not checked: {error.why}", error.fix) from None
-        why = "it is not a valid file of variables" if os.access(path, os.R_OK) else error.why
+        may_quote_password = path.name == "passwords.yml" and os.access(path, os.R_OK)
+        why = f"{error.what}: {'is not valid YAML for variables' if may_quote_password else error.why}"
 
     not_checked(deployment, str(path), why)
     return None
@@ -146,11 +147,16 @@ def secret_template(deployment: Deployment, secret: str, current: Value | None, 
 
     `current` is the value in the present file. Its template stays, unless it is known to give another secret.
     """
-    if current and current.is_reference and (current.data == secret or current.is_unresolved()):
-        return str(current.template)
-
     passwords = deployment.kolla.passwords if deployment.kolla else {}
-    names = [name for name, value in passwords.items() if value.data == secret and name.isidentifier()]
+    equal = {name: value for name, value in passwords.items() if value.data == secret and name.isidentifier()}
+    mangled = {name for name, value in equal.items() if changes_in_ansible(value.data)}
+
+    if current and current.is_reference and (current.data == secret or current.is_unresolved()):
+        template = str(current.template)
+        if mangled.isdisjoint(re.findall(r"\w+", template)):
+            return template
+
+    names = [name for name in equal if name not in mangled]
     if len(names) != 1:
         return None
     if as_json:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from moorage.core.errors import InputError
 from moorage.keystone.service.conf import DEFAULT_METHODS
 
-from . import ansible, files, kolla, kubernetes, oidc_metadata
+from . import ansible, files, inventory, kolla, kubernetes, oidc_metadata
 from .deployment import Deployment
 from .values import Value
 
@@ -21,6 +21,7 @@ class _Tool(NamedTuple):
     yaml_patterns: tuple[str, ...]
     """The YAML files to read in a folder."""
     expected: str
+    is_ansible: bool = False
 
 
 def _add_plain(deployment: Deployment, documents: Sequence[Value]) -> None:
@@ -35,12 +36,13 @@ _ANY_YAML: Final = ("*.yaml", "*.yml", "*.json")
 _TOOLS: Final = {
     "plain": _Tool(_add_plain, (), "the configuration of Keystone, Apache, Cinder or Ceph"),
     "kolla-ansible": _Tool(
-        ansible.add_kolla, ("globals.yml", "globals.d/*.y*ml", "globals.d/*.json", *files.INVENTORY), "/etc/kolla"
+        ansible.add_kolla, ("globals.yml", "globals.d/*.y*ml", "globals.d/*.json"), "/etc/kolla", is_ansible=True
     ),
     "openstack-ansible": _Tool(
         ansible.add_openstack_ansible,
-        ("user_*.yml", "openstack_user_config.yml", "conf.d/*.yml", *files.INVENTORY),
+        ("user_*.yml", "openstack_user_config.yml", "conf.d/*.yml"),
         "/etc/openstack_deploy",
+        is_ansible=True,
     ),
     "openstack-helm": _Tool(kubernetes.add_helm, _ANY_YAML, "the releases' values"),
     "rhoso": _Tool(kubernetes.add_rhoso, _ANY_YAML, "the OpenStackControlPlane's manifest"),
@@ -71,12 +73,11 @@ def read_deployment(paths: Sequence[Path], layout: str = "plain", out: Path | No
 
         deployment.sources.append(written)
         if not files.is_conf(path.name) and (layout != "plain" or any(map(path.match, _ANY_YAML))):
-            documents += files.yaml_documents(deployment, written, ansible=name.endswith("-ansible"))
+            documents += files.yaml_documents(deployment, written, ansible=tool.is_ansible)
         else:
             files.add_conf(deployment, source, named=path in paths)
 
-    # Ansible's inventory variables have the lowest precedence.
-    documents.sort(key=lambda document: not any(map(Path(document.file).match, files.INVENTORY)))
+    documents.sort(key=lambda document: inventory.precedence(Path(document.file)))
     tool.add(deployment, documents)
     oidc_metadata.add(deployment, metadata or oidc_metadata.in_configured_folders(deployment))
     return deployment
@@ -99,7 +100,7 @@ def _tool_name(paths: Sequence[Path], layout: str) -> str:
 
 def _read_kolla(deployment: Deployment, folder: Path, found: list[Path], *, strict: bool) -> list[Path]:
     """Read the variables first, because the other files refer to them. Return those files."""
-    variables = [path for path in found if any(map(path.match, _ANY_YAML)) and not files.is_conf(path.name)]
+    variables = [path for path in found if _is_yaml(path) and not files.is_conf(path.name)]
     kolla.read_variables(deployment, folder, variables, strict=strict)
     others = [path for path in found if path not in variables]
 
@@ -112,9 +113,13 @@ def _read_kolla(deployment: Deployment, folder: Path, found: list[Path], *, stri
     return others
 
 
+def _is_yaml(path: Path) -> bool:
+    return any(map(path.match, _ANY_YAML)) or inventory.is_variables(path)
+
+
 def _files_in(path: Path, tool: _Tool, out: Path | None) -> list[Path]:
     if not os.path.isdir(path):
         return [path]
-    if found := list(files.find(path, tool.yaml_patterns, out)):
+    if found := list(files.find(path, tool.yaml_patterns, out, ansible=tool.is_ansible)):
         return found
     raise InputError(str(path), "contains no configuration for this --layout", f"Give --current {tool.expected}")

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from .values import UNRESOLVED, Rendered
+from .values import Rendered, changes_in_ansible
 
 _EXPRESSION: Final = re.compile(r"\{\{((?:'\{'|[^{}])*)\}\}")
 ESCAPE_DOLLARS: Final = "replace('$', '$$')"
@@ -29,7 +29,7 @@ class Variables:
         if isinstance(data, list):
             return [self.resolve(item, chain) for item in data]
 
-        if isinstance(data, str) and not isinstance(data, Rendered) and UNRESOLVED.search(data):
+        if isinstance(data, str) and changes_in_ansible(data):
             with suppress(LookupError, RecursionError):
                 whole = _EXPRESSION.fullmatch(data)
                 return self._sum(whole[1], chain) if whole else self._text(data, chain)
@@ -44,7 +44,7 @@ class Variables:
 
     def _text(self, template: str, chain: tuple[str, ...]) -> Rendered:
         parts = _EXPRESSION.split(template)
-        if any(UNRESOLVED.search(part) or "{#" in part for part in parts[::2]):
+        if any(changes_in_ansible(str(part)) for part in parts[::2]):
             raise LookupError
 
         parts[1::2] = (str(_scalar(self._sum(expression, chain))) for expression in parts[1::2])
@@ -78,7 +78,7 @@ class Variables:
 
         value = self.resolve(self._declared[name], (*chain, name))
         self._budget -= len(repr(value)) + 100  # so that many short references count too
-        if isinstance(value, str) and not isinstance(value, Rendered) and UNRESOLVED.search(value):
+        if changes_in_ansible(value):
             raise LookupError
         return value
 

@@ -10,12 +10,20 @@ from moorage.core.errors import InputError
 from moorage.runtime.manifests.files import Note
 
 UNRESOLVED: Final = re.compile(r"\{[{%]|^\$ANSIBLE_VAULT")
+JINJA_OPENING: Final = re.compile(r"\{(?=[{%#])")
 
 
 class Rendered(str):
     """Text that is no template, even if it looks like one."""
 
     __slots__ = ()
+
+
+def changes_in_ansible(data: object) -> bool:
+    """Whether a variable's text is not yet its value, because Ansible renders or decrypts it."""
+    if not isinstance(data, str) or isinstance(data, Rendered):
+        return False
+    return bool(JINJA_OPENING.search(data) or UNRESOLVED.search(data))
 
 
 @dataclass(frozen=True, slots=True)

@@ -56,7 +56,8 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
 def _declared(domain: Domain, name: str, current: Deployment, folder: Folder) -> Output:
     password = current.domain_option(domain.name, "password")
     if password.is_unresolved():
-        yield kolla_files.kept_template(password)
+        if kolla_files.reference(domain, "password", current):
+            yield kolla_files.kept_template(password)
     elif password.is_reference and not kolla_files.reference(domain, "password", current):
         # Either may be the outdated one, and a plain password must not replace the variable.
         domain = replace(domain, options={**domain.options, "password": password.text()})

@@ -6,12 +6,13 @@ import shlex
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from moorage.app.export.current import inventory
 from moorage.app.export.current.deployment import Deployment
 from moorage.app.export.model import Cloud, Conflict, File, Output, Step
 from moorage.app.export.reasons import Reason
 from moorage.core.errors import InputError
 
-from . import domains, providers, volumes
+from . import domains, horizon, providers, volumes
 from .folder import Folder
 
 
@@ -23,7 +24,9 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
     storage = list(volumes.layout(cloud, folder))
     output = [*identity, *storage]
 
-    yield from folder.place(item for item in output if isinstance(item, File))
+    files = [item for item in output if isinstance(item, File)]
+    yield from _unread_inventory(files, cloud.current)
+    yield from folder.place(files)
     yield from (item for item in output if not isinstance(item, File) and not _comes_last(item))
 
     tags = []
@@ -31,7 +34,7 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
         tags.append("keystone")
     if _has_files(identity) and cloud.current.setting("enable_horizon").is_true():
         tags.append("horizon")
-        yield from _horizon_steps(cloud)
+        yield from horizon.steps(cloud)
     if storage:
         tags += ["cinder", "nova"]
 
@@ -53,16 +56,17 @@ def _unread_inputs(current: Deployment, folder: Folder) -> Iterator[Conflict]:
             yield Conflict(Reason.NOT_CHECKED, place, f"{message}, and the export could override them")
 
 
-def _horizon_steps(cloud: Cloud) -> Iterator[Step]:
-    """kolla-ansible lists the providers itself."""
-    current = cloud.current
-    new = [name for name in (cloud.logins.domains if cloud.logins else ()) if name not in current.domains]
-    choices = current.variable("horizon_keystone_domain_choices").fields()
+def _unread_inventory(files: Sequence[File], current: Deployment) -> Iterator[Step]:
+    """A variable that another file of the folder already sets overrides the inventory with or without the export."""
+    if any(inventory.is_variables(source.path) for source in current.sources):
+        return
 
-    if new and not current.variable("horizon_keystone_multidomain").is_true():
-        yield Step("Set horizon_keystone_multidomain to true, so that Horizon asks for a domain.")
-    if len(choices) > 1 and (missing := [name for name in new if name not in choices]):
-        yield Step(f"Add {', '.join(missing)} to horizon_keystone_domain_choices.")
+    names = (name for file in files for name in file.variables if not name.startswith("moorage_"))
+    if new := ", ".join(name for name in names if not current.variable(name).is_set):
+        yield Step(
+            f"Your inventory was not read, and globals.d overrides it. If it sets {new}, export again with"
+            " --current INVENTORY_FOLDER before you deploy."
+        )
 
 
 def _reconfigure_command(folder: Folder, tags: Sequence[str]) -> str:

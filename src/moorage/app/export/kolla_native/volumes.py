@@ -12,7 +12,6 @@ from typing import Final
 
 from moorage.app.export import conflicts, kolla_cinder, precautions, volume_parts
 from moorage.app.export.current.deployment import Deployment, Source
-from moorage.app.export.current.files import INVENTORY
 from moorage.app.export.current.kolla import INCLUDE_BACKENDS, secret_template
 from moorage.app.export.current.values import Value
 from moorage.app.export.manifests import ansible_literal, to_yaml
@@ -50,11 +49,12 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
     yield from _obstacles(backends, before, theirs, added)
 
     comment = "Before you deploy a change to one of these variables elsewhere, export again."
-    yield File(_VARIABLES, to_yaml(comment, record | added), "Cinder's variables.")
+    yield File(_VARIABLES, to_yaml(comment, record | added), "Cinder's variables.", variables=tuple(added))
     yield from _sections(backends, theirs, folder)
     yield from _ceph_files(backends, theirs, cloud.current, folder)
 
-    yield from _variable_steps(wanted, theirs, cloud.current)
+    yield from _variable_steps(wanted, theirs)
+    yield from kolla_cinder.own_list_steps(backends, theirs)
     if new := [backend for backend in backends if backend.name not in before]:
         yield from _first_steps(new, theirs, added)
 
@@ -176,7 +176,7 @@ def _has_known_key(keyring: Source, current: Deployment) -> bool:
     return not Value(keyring.text, keyring.label, unchecked=current.unchecked).is_unresolved()
 
 
-def _variable_steps(wanted: JsonObject, theirs: Deployment, current: Deployment) -> Output:
+def _variable_steps(wanted: JsonObject, theirs: Deployment) -> Output:
     """The operator's variables are never overridden, so they change these themselves."""
     if not theirs.variable("enable_cinder").is_true():
         yield Step("Unless Cinder is deployed, set enable_cinder to true in globals.yml.")
@@ -189,12 +189,6 @@ def _variable_steps(wanted: JsonObject, theirs: Deployment, current: Deployment)
             yield from (Step(f"Put this entry into {existing.place}: `- {json.dumps(entry)}`.") for entry in missing)
         elif existing.is_set and value is True and not existing.is_true():
             yield Step(f"Set {existing.place} to true.")
-
-    new = ", ".join(name for name in wanted if not current.variable(name).is_set)
-    if new and not any(map(current.file, INVENTORY)):
-        yield Step(
-            f"If your inventory sets {new}, export again with --current INVENTORY_FOLDER: globals.d overrides it."
-        )
 
 
 def _first_steps(new: Sequence[VolumeBackend], theirs: Deployment, added: JsonObject) -> Output:

@@ -1,0 +1,51 @@
+"""The steps that put new domains and providers on Horizon's login page."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from moorage.app.export.current import files
+from moorage.app.export.current.deployment import Source
+from moorage.app.export.model import Cloud, Step
+from moorage.keystone.export import OidcLogin
+
+from .provider_limits import public_name
+
+
+def steps(cloud: Cloud) -> Iterator[Step]:
+    """kolla-ansible lists the providers itself, but the site's own settings come after that list."""
+    current = cloud.current
+    new = [name for name in (cloud.logins.domains if cloud.logins else ()) if name not in current.domains]
+    choices = current.variable("horizon_keystone_domain_choices").fields()
+
+    if new and not current.variable("horizon_keystone_multidomain").is_true():
+        yield Step("Set horizon_keystone_multidomain to true, so that Horizon asks for a domain.")
+    if len(choices) > 1 and (missing := [name for name in new if name not in choices]):
+        yield Step(f"Add {', '.join(missing)} to horizon_keystone_domain_choices.")
+
+    custom = Path(current.setting("node_custom_config").text(), "horizon")
+    for settings in map(files.read, sorted(custom.rglob("_9999-custom-settings.py"))):
+        yield from _provider_steps(settings, cloud.identity.oidc_logins if cloud.identity else ())
+        if new and _replaces(settings, "OPENSTACK_KEYSTONE_DOMAIN_CHOICES"):
+            yield Step(f"Add {', '.join(new)} to OPENSTACK_KEYSTONE_DOMAIN_CHOICES in {settings.label}.")
+
+
+def _provider_steps(settings: Source, logins: Sequence[OidcLogin]) -> Iterator[Step]:
+    for login in logins:
+        choice = f"{login.provider}_{login.oidc.protocol_id}"
+        if any(f"{quote}{name}{quote}" in settings.text for name in (choice, login.provider) for quote in "'\""):
+            continue
+
+        lines = {
+            "WEBSSO_CHOICES": f"WEBSSO_CHOICES += ({(choice, public_name(login) or login.provider)!r},)",
+            "WEBSSO_IDP_MAPPING": f"WEBSSO_IDP_MAPPING[{choice!r}] = {(login.provider, login.oidc.protocol_id)!r}",
+        }
+        for name, line in lines.items():
+            if _replaces(settings, name):
+                yield Step(f"End {settings.label} with the line `{line}`, because it replaces kolla-ansible's {name}.")
+
+
+def _replaces(settings: Source, name: str) -> bool:
+    return re.search(rf"(?m)^[ \t]*{name}[ \t]*=(?!.*{name})", settings.text) is not None
