@@ -82,7 +82,7 @@ def test_unreadable_variables_are_not_checked(tmp_path, name, content):
     assert current.kolla.has_globals == (name != "globals.yml")
 
 
-@pytest.mark.parametrize("secret", ["a{#b#}c", "a{%b", "a{{b}}c"])
+@pytest.mark.parametrize("secret", ["a{#b#}c", "a{%b", "a{{b}}c", "#jinja2:a"])
 @pytest.mark.parametrize(("tag", "template"), [("", None), ("!unsafe", "{{ corp_password }}")])
 def test_variable_that_ansible_would_change_is_not_used(tmp_path, secret, tag, template):
     current = read(tmp_path, {"passwords.yml": f"corp_password: {tag} '{secret}'"})

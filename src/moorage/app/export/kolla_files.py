@@ -10,7 +10,7 @@ from moorage.runtime.manifests.files import Note
 
 from .current.deployment import Deployment, Kolla
 from .current.kolla import secret_template
-from .current.values import JINJA_OPENING, Value
+from .current.values import JINJA_OPENING, Value, is_ansible_template
 from .identity_parts import BIND_OPTIONS
 from .model import Conflict, File, Output, Step
 from .reasons import Reason
@@ -62,7 +62,7 @@ def plain_password(domain: Domain, current: Deployment) -> Output:
 
 
 def how_to_hide(secret: str, kolla: Kolla) -> str:
-    tag = " with the tag !unsafe" if JINJA_OPENING.search(secret) else ""
+    tag = " with the tag !unsafe" if is_ansible_template(secret) else ""
     when = "" if kolla.passwords else " while that file is decrypted"
     return f"to keep it out, store it{tag} in exactly one variable of passwords.yml, and export again{when}"
 

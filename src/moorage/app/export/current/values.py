@@ -19,11 +19,15 @@ class Rendered(str):
     __slots__ = ()
 
 
+def is_ansible_template(text: str) -> bool:
+    return text.startswith("#jinja2:") or bool(JINJA_OPENING.search(text))
+
+
 def changes_in_ansible(data: object) -> bool:
     """Whether a variable's text is not yet its value, because Ansible renders or decrypts it."""
     if not isinstance(data, str) or isinstance(data, Rendered):
         return False
-    return bool(JINJA_OPENING.search(data) or UNRESOLVED.search(data))
+    return is_ansible_template(data) or bool(UNRESOLVED.search(data))
 
 
 @dataclass(frozen=True, slots=True)
