@@ -172,3 +172,8 @@ def test_rule_warns_of_a_lost_user_name():
 
     assert [text.partition(":")[0] for text in rule_edit_warnings([named], [unnamed])] == ["spec.mappings[0].local"]
     assert list(rule_edit_warnings([unnamed], [named])) == []
+
+
+@pytest.mark.parametrize(("claim", "warnings"), [("OIDC-group", 1), ("OIDC-email", 0)])
+def test_rule_without_conditions_warns_only_of_a_misspelt_claim(claim, warnings):
+    assert len(list(rule_edit_warnings([rule()], [rule(claim)]))) == warnings
