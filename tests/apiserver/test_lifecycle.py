@@ -200,6 +200,19 @@ async def test_services_get_unique_cluster_ips(client: Client) -> None:
     assert (await client.create(path, service("none", clusterIP="None")))["spec"]["clusterIP"] == "None"
 
 
+async def test_concurrent_services_share_no_address_or_port(client):
+    def create(name, query="", **spec):
+        service = {"metadata": {"name": name}, "spec": {"ports": [{"port": 80}], **spec}}
+        return client.request("POST", f"{NAMESPACED}/services{query}", service)
+
+    assert (await create("unstored", "?dryRun=All", clusterIP="127.112.0.9")).status == 201
+    static = await asyncio.gather(*(create(f"s{number}", clusterIP="127.112.0.9") for number in range(20)))
+    exposed = await asyncio.gather(*(create(f"n{number}", type="NodePort") for number in range(20)))
+
+    assert sorted(response.status for response in static) == [201] + [422] * 19
+    assert len({response.body["spec"]["ports"][0]["nodePort"] for response in exposed}) == 20
+
+
 async def test_objects_survive_a_restart(tmp_path: Path) -> None:
     server = Server(tmp_path / "data")
     await server.start()

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import ipaddress
 import random
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 
 from moorage.apiserver.errors import internal, invalid
 from moorage.apiserver.resource_info import ServedType
@@ -17,11 +18,21 @@ from moorage.schema import invalid as invalid_value
 _NODE_PORTS = range(30000, 32768)
 _TRIES = 64
 
+_Held = tuple[frozenset[str], frozenset[int]]
+"""The addresses and node ports of one Service."""
+
+
+def _held_by(spec: JsonObject) -> _Held:
+    addresses = frozenset(address for address in spec.get("clusterIPs") or () if address != "None")
+    ports = frozenset(port["nodePort"] for port in spec.get("ports") or () if port.get("nodePort"))
+    return addresses, ports
+
 
 class Addresses:
     def __init__(self, watch_cache: WatchCache, cidr: str) -> None:
         self._network = ipaddress.ip_network(cidr)
-        self._by_key: dict[str, tuple[frozenset[str], frozenset[int]]] = {}
+        self._by_key: dict[str, _Held] = {}
+        self._reserved: list[tuple[str, _Held]] = []
         for entry in watch_cache.collections["services"].select(""):
             self._hold(entry)
         watch_cache.listeners.append(self._on_change)
@@ -35,28 +46,36 @@ class Addresses:
             self._hold(change.entry)
 
     def _hold(self, entry: Entry) -> None:
-        spec = entry.parse()["spec"]
-        addresses = frozenset(address for address in spec.get("clusterIPs") or () if address != "None")
-        ports = frozenset(port["nodePort"] for port in spec.get("ports") or () if port.get("nodePort"))
-        self._by_key[entry.key] = (addresses, ports)
+        self._by_key[entry.key] = _held_by(entry.parse()["spec"])
 
-    def allocate(self, served: ServedType, obj: JsonObject) -> None:
-        """Assign a Service's missing ClusterIP and node ports. Raises 422 if a requested one is unavailable."""
+    @contextmanager
+    def allocate(self, served: ServedType, obj: JsonObject) -> Iterator[None]:
+        """Assign a Service's missing ClusterIP and node ports, and reserve them while the Service is being stored.
+
+        Raises 422 if a requested one is unavailable.
+        """
         if served.storage != "services":
+            yield
             return
+
         meta = obj["metadata"]
         spec = obj.setdefault("spec", {})
         key = f"{meta.get('namespace', '')}/{meta.get('name', '')}"
         if spec.get("type") == "ExternalName":
             for name in ("clusterIP", "clusterIPs"):
                 spec.pop(name, None)
-            return
-        errors = self._address(spec, key) + self._ports(spec, key)
-        if errors:
+        elif errors := self._address(spec, key) + self._ports(spec, key):
             raise invalid(served.resource, meta.get("name", ""), errors)
 
-    def _others(self, key: str) -> Iterable[tuple[frozenset[str], frozenset[int]]]:
-        return (held for other, held in self._by_key.items() if other != key)
+        reservation = (key, _held_by(spec))
+        self._reserved.append(reservation)
+        try:
+            yield
+        finally:
+            self._reserved.remove(reservation)
+
+    def _others(self, key: str) -> Iterable[_Held]:
+        return (held for other, held in (*self._by_key.items(), *self._reserved) if other != key)
 
     def _address(self, spec: JsonObject, key: str) -> list[FieldError]:
         requested = spec.get("clusterIP") or ((spec.get("clusterIPs") or [""])[0])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
@@ -51,7 +52,7 @@ class Api:
     """One server's components.
 
     Attributes:
-        allocate: assigns Service addresses.
+        allocate: assigns and reserves Service addresses.
         check_escalation: raises 403 if a role would grant more than its author has.
     """
 
@@ -61,7 +62,7 @@ class Api:
     tokens: Tokens
     reviews: Reviewer
     admission: Admission
-    allocate: Callable[[ServedType, JsonObject], None]
+    allocate: Callable[[ServedType, JsonObject], AbstractContextManager[None]]
     check_escalation: Check
     clock: Callable[[], datetime] = lambda: datetime.now(UTC)
     type_maps: dict[ServedType, TypeMap] = field(default_factory=dict)

@@ -88,8 +88,14 @@ async def _create(api: Api, edit: Edit, *, fresh: bool = False) -> Written:
     obj = await api.offload.run(size, lambda: _proposed(api, edit))
     obj = await api.admission.mutate(edit.request, served, obj, None, edit.subresource)
     strategy.prepare_create(served, obj)
-    api.allocate(served, obj)
-    obj = await api.offload.run(size, lambda: _accepted(edit, obj, None))
+    with api.allocate(served, obj):
+        obj = await api.offload.run(size, lambda: _accepted(edit, obj, None))
+        return await _store_new(api, edit, obj, fresh=fresh)
+
+
+async def _store_new(api: Api, edit: Edit, obj: JsonObject, *, fresh: bool) -> Written:
+    served = edit.served
+    rt = edit.served.resource
     api.check_escalation(edit.request, served, obj, None)
     await api.admission.validate(edit.request, served, obj, None, edit.subresource)
     strategy.default_status(served, obj)
@@ -136,17 +142,17 @@ async def _update(api: Api, edit: Edit, before: Entry) -> Written:
     old, obj = await api.offload.run(size, lambda: _changed(api, edit, before))
     obj = await api.admission.mutate(edit.request, served, obj, old, edit.subresource)
     strategy.prepare_update(served, obj, old, edit.subresource)
-    api.allocate(served, obj)
-    obj = await api.offload.run(size, lambda: _accepted(edit, obj, old))
-    api.check_escalation(edit.request, served, obj, old)
-    await api.admission.validate(edit.request, served, obj, old, edit.subresource)
-    if obj == old:
-        return Written(before)
-    if edit.dry_run:
-        return Written(_unstored(served, before.key, obj))
-    if old["metadata"].get("deletionTimestamp") and finished(served, obj):
-        return await _finish_deletion(api, edit, before, old, obj)
-    return Written(await api.commit(served, before.key, obj, before.rev))
+    with api.allocate(served, obj):
+        obj = await api.offload.run(size, lambda: _accepted(edit, obj, old))
+        api.check_escalation(edit.request, served, obj, old)
+        await api.admission.validate(edit.request, served, obj, old, edit.subresource)
+        if obj == old:
+            return Written(before)
+        if edit.dry_run:
+            return Written(_unstored(served, before.key, obj))
+        if old["metadata"].get("deletionTimestamp") and finished(served, obj):
+            return await _finish_deletion(api, edit, before, old, obj)
+        return Written(await api.commit(served, before.key, obj, before.rev))
 
 
 def _changed(api: Api, edit: Edit, before: Entry) -> tuple[JsonObject, JsonObject]:
