@@ -17,6 +17,7 @@ WITH_CEPH = {
     "config/cinder/ceph.conf": "[global]\nmon_host = 192.0.2.1\n",
     KEYRING: f"[client.cinder]\n\tkey = {ceph_key()}\n",
 }
+INVENTORY = {"multinode": "[storage]\nnode1\n"}
 NO_BACKEND = [secret("unused", key="value")]
 
 
@@ -40,7 +41,7 @@ def steps(result):
 @pytest.mark.parametrize("cloud", [NO_CEPH, WITH_CEPH], ids=["first", "further"])
 def test_second_export_is_clean(run, cloud):
     documents = [*rbd(), *nfs()]
-    first = run(documents, cloud).files
+    first = run(documents, cloud | INVENTORY).files
     second = run(documents)
 
     assert second.files == first
@@ -127,7 +128,7 @@ def test_released_layout_names_the_right_libvirt_secret(tmp_path):
 
 def test_operators_options_include_ours(run):
     own = "[DEFAULT]\nown = kept\n"
-    line = re.search(r"`(\{%.*)`", steps(run(rbd(), NO_CEPH | {SECTIONS: own})))[1]
+    line = re.search(r"`(\{%.*)`", steps(run(rbd(), NO_CEPH | INVENTORY | {SECTIONS: own})))[1]
     result = run(rbd(), {SECTIONS: f"{own}{line}\n"})
 
     assert not any(name.endswith(SECTIONS) for name in result.files)

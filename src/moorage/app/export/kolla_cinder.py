@@ -65,12 +65,13 @@ def layout(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
 
 def own_list_steps(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Step]:
     """The site's own enabled_backends replaces the list that kolla-ansible builds from its variables."""
-    enabled = current.option("DEFAULT", "enabled_backends")
-    listed = enabled.text().replace(" ", "").split(",")
-    missing = ",".join(backend.name for backend in backends if backend.name not in listed)
+    for enabled in current.backend_lists:
+        if missing := ",".join(backend.name for backend in backends if backend.name not in names_in(enabled)):
+            yield Step(f"Add `{missing}` to enabled_backends at {enabled.place}, which replaces kolla-ansible's list.")
 
-    if enabled.is_set and missing:
-        yield Step(f"Add `{missing}` to enabled_backends at {enabled.place}, which replaces kolla-ansible's list.")
+
+def names_in(enabled_backends: Value) -> list[str]:
+    return enabled_backends.text().replace(" ", "").split(",")
 
 
 def host_steps(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Step]:

@@ -55,6 +55,14 @@ def kept_template(secret: Value) -> Step:
     return Step(f"Make sure that the variable at {secret.place} has the manifest's secret. Moorage cannot read it.")
 
 
+def replaced_template(present: Value, secret: str) -> Output:
+    if present.is_reference and not present.is_unresolved() and present.data != secret:
+        yield Step(
+            f"The variable at {present.place} differs from the manifest's secret, which replaces it. If the variable"
+            " is the newer one, update the Secret and export again before you deploy."
+        )
+
+
 def plain_password(domain: Domain, current: Deployment) -> Output:
     if current.kolla and not reference(domain, "password", current):
         fix = how_to_hide(domain.options["password"], current.kolla)

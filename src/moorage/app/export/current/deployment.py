@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 from moorage.keystone.importing.oidc_settings import OidcConfig
 from moorage.runtime.manifests.files import Note, text_of
 
+from . import inventory
 from .references import Variables
 from .values import Value
 
@@ -106,6 +107,8 @@ class Deployment:
     kolla: Kolla | None = None
     unread: set[Note] = field(default_factory=set)
     """The part of `unchecked` that hides whole files or lists. Every command reports it."""
+    backend_lists: list[Value] = field(default_factory=list)
+    """Each file's enabled_backends, because every host can have its own."""
 
     def option(self, section: str, name: str) -> Value:
         return self.sections.get(section, {}).get(name, Value())
@@ -126,6 +129,13 @@ class Deployment:
     def variable(self, name: str) -> Value:
         return self.variables.get(name, Value())
 
+    def variable_per_host(self, name: str) -> list[Value]:
+        """The inventory may give each host another value, while a file outside it sets one for all."""
+        last = self.variable(name)
+        if not self.kolla or not last.is_set or not inventory.is_variables(PurePath(last.file)):
+            return [last]
+        return [value for value in self.kolla.definitions[name] if inventory.is_variables(PurePath(value.file))]
+
     def setting(self, name: str) -> Value:
         """Return a variable, or else kolla-ansible's default if Moorage knows it."""
         return self.variables.get(name) or (self.kolla.defaults if self.kolla else {}).get(name, Value())
@@ -141,6 +151,8 @@ class Deployment:
     def add_options(self, section: str, place: str, options: Mapping[str, Value]) -> None:
         merged = self.sections.setdefault(section, {})
         merged.update(options)
+        if section == "DEFAULT" and "enabled_backends" in options:
+            self.backend_lists.append(options["enabled_backends"])
         if "volume_driver" in options:
             self.backends[section.lower()] = Section(place, merged)
 

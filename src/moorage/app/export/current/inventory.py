@@ -45,6 +45,11 @@ def precedence(path: PurePath) -> tuple[int, tuple[str, ...]]:
     return (0 if entry.stem == "all" else 1), path.parts
 
 
+def folder_of(path: PurePath) -> Path | None:
+    entry = _entry_of(path)
+    return entry.parents[1] if entry else None
+
+
 def _entry_of(path: PurePath) -> Path | None:
     """Return the file or folder that is named after the group or host."""
     absolute = Path(path).absolute()

@@ -25,9 +25,15 @@ def steps(cloud: Cloud) -> Iterator[Step]:
     if len(choices) > 1 and (missing := [name for name in new if name not in choices]):
         yield Step(f"Add {', '.join(missing)} to horizon_keystone_domain_choices.")
 
+    logins = cloud.identity.oidc_logins if cloud.identity else ()
+    providers = current.kolla.providers if current.kolla else ()
+    kept = {login.provider for login in logins} | {item.name for item in providers if item.origin == "other"}
+    removed = [item.name for item in providers if item.origin == "moorage" and item.name not in kept]
+
     custom = Path(current.setting("node_custom_config").text(), "horizon")
     for settings in map(files.read, sorted(custom.rglob("_9999-custom-settings.py"))):
-        yield from _provider_steps(settings, cloud.identity.oidc_logins if cloud.identity else ())
+        yield from _provider_steps(settings, logins)
+        yield from (Step(f"Remove {name} from {settings.label}.") for name in removed if _offers(settings, name))
         if new and _replaces(settings, "OPENSTACK_KEYSTONE_DOMAIN_CHOICES"):
             yield Step(f"Add {', '.join(new)} to OPENSTACK_KEYSTONE_DOMAIN_CHOICES in {settings.label}.")
 
@@ -35,7 +41,7 @@ def steps(cloud: Cloud) -> Iterator[Step]:
 def _provider_steps(settings: Source, logins: Sequence[OidcLogin]) -> Iterator[Step]:
     for login in logins:
         choice = f"{login.provider}_{login.oidc.protocol_id}"
-        if any(f"{quote}{name}{quote}" in settings.text for name in (choice, login.provider) for quote in "'\""):
+        if _offers(settings, login.provider):
             continue
 
         lines = {
@@ -45,6 +51,10 @@ def _provider_steps(settings: Source, logins: Sequence[OidcLogin]) -> Iterator[S
         for name, line in lines.items():
             if _replaces(settings, name):
                 yield Step(f"End {settings.label} with the line `{line}`, because it replaces kolla-ansible's {name}.")
+
+
+def _offers(settings: Source, provider: str) -> bool:
+    return re.search(rf"['\"]{re.escape(provider)}(_openid)?['\"]", settings.text) is not None
 
 
 def _replaces(settings: Source, name: str) -> bool:

@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import PurePath
 from typing import Final
 
-from moorage.app.export import conflicts, kolla_cinder, precautions, volume_parts
+from moorage.app.export import conflicts, kolla_cinder, kolla_files, precautions, volume_parts
 from moorage.app.export.current.deployment import Deployment, Source
 from moorage.app.export.current.kolla import INCLUDE_BACKENDS, secret_template
 from moorage.app.export.current.values import Value
@@ -84,11 +84,19 @@ def _lost_volumes(backends: Sequence[VolumeBackend], before: Mapping[str, Value]
         if name not in locations:
             why = f"the backend {name} has no manifest, {loss}; include the manifest, or move the volumes first"
             yield Conflict(Reason.BACKEND_REMOVED, old.file, why)
-            entries = (entry for variable in _LISTS for entry in theirs.variable(variable).entries())
-            yield from (Step(f"Remove {entry.place} ({name}).") for entry in entries if entry.get("name").data == name)
+            yield from _removal_steps(name, theirs)
         elif locations[name] != old.text():
             why = f"the backend {name} now names {locations[name]}, {loss}; add a second CinderBackend instead"
             yield Conflict(Reason.BACKEND_REPLACED, old.file, why)
+
+
+def _removal_steps(name: str, theirs: Deployment) -> Output:
+    for value in (value for variable in _LISTS for value in theirs.variable_per_host(variable)):
+        yield from (Step(f"Remove {item.place} ({name}).") for item in value.entries() if item.get("name").data == name)
+
+    for enabled in theirs.backend_lists:
+        if name in kolla_cinder.names_in(enabled):
+            yield Step(f"Remove `{name}` from enabled_backends at {enabled.place}.")
 
 
 def _wanted_variables(backends: Sequence[VolumeBackend], theirs: Deployment, current: Deployment) -> JsonObject:
@@ -154,18 +162,20 @@ def _ceph_files(backends: Sequence[VolumeBackend], theirs: Deployment, current: 
         elif item.secret:
             key = _key(item.content.decode())
             if not folder.is_operators(item.name) or keys.get(str(folder.path / item.name), key) != key:
-                yield _keyring(item, key, current)
+                yield from _keyring(item, key, current)
         elif not any(
             source.path.match(item.name) and source.text.encode() == item.content for source in theirs.sources
         ):
             yield replace(item, instruction="A Ceph cluster's monitors.")
 
 
-def _keyring(file: File, key: str, current: Deployment) -> File:
+def _keyring(file: File, key: str, current: Deployment) -> Output:
     copies = (source for source in current.keyrings if source.path.name == PurePath(file.name).name)
-    present = next((Value(_key(source.text), template=_key(source.template)) for source in copies), None)
+    present = next((Value(_key(source.text), source.label, template=_key(source.template)) for source in copies), None)
     template = secret_template(current, key, present) or key
-    return replace(file, content=file.content.replace(key.encode(), template.encode()), instruction="A Ceph key.")
+    yield replace(file, content=file.content.replace(key.encode(), template.encode()), instruction="A Ceph key.")
+    if present and PurePath(present.file).match(file.name):
+        yield from kolla_files.replaced_template(present, key)
 
 
 def _key(keyring: str) -> str:
@@ -182,13 +192,17 @@ def _variable_steps(wanted: JsonObject, theirs: Deployment) -> Output:
         yield Step("Unless Cinder is deployed, set enable_cinder to true in globals.yml.")
 
     for name, value in wanted.items():
-        existing = theirs.variable(name)
-        if existing.is_set and isinstance(value, list):
-            listed = [entry.data for entry in existing.entries() if isinstance(entry.data, dict)]
-            missing = (entry for entry in value if not any(entry.items() <= other.items() for other in listed))
-            yield from (Step(f"Put this entry into {existing.place}: `- {json.dumps(entry)}`.") for entry in missing)
-        elif existing.is_set and value is True and not existing.is_true():
-            yield Step(f"Set {existing.place} to true.")
+        for existing in theirs.variable_per_host(name):
+            yield from _edits(existing, value)
+
+
+def _edits(existing: Value, wanted: object) -> Output:
+    if existing.is_set and isinstance(wanted, list):
+        listed = [entry.data for entry in existing.entries() if isinstance(entry.data, dict)]
+        missing = (entry for entry in wanted if not any(entry.items() <= other.items() for other in listed))
+        yield from (Step(f"Put this entry into {existing.place}: `- {json.dumps(entry)}`.") for entry in missing)
+    elif existing.is_set and wanted is True and not existing.is_true():
+        yield Step(f"Set {existing.place} to true.")
 
 
 def _first_steps(new: Sequence[VolumeBackend], theirs: Deployment, added: JsonObject) -> Output:

@@ -8,9 +8,9 @@ from typing import Final
 
 from moorage.core.errors import InputError
 
-_OTHER_LAYOUT: Final = "Export to an empty folder with --layout kolla-ansible"
+_OTHER_LAYOUT: Final = "Remove any spec.deployedBy, export to an empty folder with --layout kolla-ansible"
 _KAYOBE_FIX: Final = (
-    f"{_OTHER_LAYOUT}, and install its files in kolla/config and kolla/globals.yml of Kayobe's configuration"
+    f"{_OTHER_LAYOUT} --current etc/kayobe/kolla, and install its files in config and globals.yml of that folder"
 )
 _OSISM_FIX: Final = (
     f"{_OTHER_LAYOUT}, and install its files in files/overlays and configuration.yml of environments/kolla"
