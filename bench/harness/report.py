@@ -15,7 +15,8 @@ from bench.harness.table import Row, markdown
 ROOT = Path(__file__).parents[2]
 SECTIONS = {
     "Sizing memory": (
-        "RSS is resident memory. The baseline of `moorage up` is kube-apiserver, and that of a command is 1000 users.",
+        "RSS is resident memory. `moorage up` is compared with kube-apiserver."
+        " Each other command is compared with its own run on 1000 users.",
         {
             "memory": ["RSS"],
             "cinder": ["peak RSS"],
