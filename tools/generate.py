@@ -57,6 +57,7 @@ def generated() -> dict[str, str]:
     import chart
     import reference_audit
     import reference_patches
+    import reference_reasons
     from images import RECIPES
     from reference import pages
 
@@ -76,6 +77,7 @@ def generated() -> dict[str, str]:
     files |= {f"docs/reference/{name}": text for name, text in pages().items()}
     for page in (reference_audit, reference_patches):
         files[page.PAGE] = page.with_tables((ROOT / page.PAGE).read_text(encoding="utf-8"))
+    files[reference_reasons.PAGE] = reference_reasons.page(files)
 
     # Neither distribution may import the other.
     for source, copy in (

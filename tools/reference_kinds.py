@@ -77,7 +77,8 @@ def _page(kind: Any, links: dict[str, str]) -> Iterator[str]:
     yield f"{_text(kind.doc)}\n"
     yield "## Example\n"
     yield f"```yaml\n{_example(kind)}\n```\n"
-    yield f"Its plural is `{kind.plural}`. See also [what all kinds have in common]({COMMON_PAGE}).\n"
+    short_names = "".join(f", and `{name}` is a short name" for name in kind.short_names)
+    yield f"Its plural is `{kind.plural}`{short_names}. See also [what all kinds have in common]({COMMON_PAGE}).\n"
 
     yield "## Spec\n"
     yield from _fields(schema["properties"]["spec"], "spec", links, _rules(schema))
@@ -269,6 +270,7 @@ def _text(text: str) -> str:
 def _reasons_and_events(report: Any) -> Iterator[str]:
     """List the reasons and events that the kind's report.py declares."""
     yield "## Conditions\n"
+    yield "The [index of reasons](reasons.md) explains each reason and event.\n"
     for type_, declared in report.REASONS.items():
         reasons = dict.fromkeys((*declared, PAUSED, UNPARSEABLE) if type_ == "Ready" else declared)
         yield f"- **{type_}:** {', '.join(f'`{reason}`' for reason in reasons)}"

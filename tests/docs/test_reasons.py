@@ -1,0 +1,105 @@
+"""The index of reasons is complete, and follows the tables that explain them."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+
+import pytest
+import yaml
+from tests.docs.test_reference import ROOT, SOURCE, page
+from tools.reference_reasons import NOTES, declared_reasons, index
+
+from moorage.core.health import CHECKS_PASS, NOT_CHECKED
+from moorage.core.pause import PAUSED
+from moorage.keystone.backend.settings import causes
+from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
+from moorage.runtime.status import NOT_WORKING
+
+TABLE = "# Storage\n\n## It is down\n\n| Reason | Fix |\n|---|---|\n| `PoolFull`, ExportFull (NFS) | Add space |\n"
+FOLDERS = ("keystone", "cinder", "pocketid", "openstack", "runtime", "core", "node", "delegation/controller")
+POSITIONS = {
+    **dict.fromkeys(("Waiting", "Stalled", "Failed", "Pending", "HeldChange", "Warn", "warn", "record_event"), 0),
+    **dict.fromkeys(("true", "false", "Event", "ProbeResult"), 1),
+    **dict.fromkeys(("Condition", "Check"), 2),
+}
+"""The position of the reason among each call's arguments."""
+INTERNAL = {*causes.PENDING, causes.PROVIDER_GATE, "PodsRead", "PodsUnknown", "MonitorUnreachable"}
+"""These pass between the steps of a reconcile, and reach no status."""
+QUOTED = {"ErrImagePull"}
+"""The kubelet reports these, and Moorage only quotes them in a message."""
+
+
+def listed() -> set[str]:
+    return set(re.findall(r"(?m)^\| `(\w+)` \| [^ |]", page("reasons.md")))
+
+
+def _reason_expressions(node: ast.AST) -> Iterator[ast.expr]:
+    match node:
+        case ast.Call(func=ast.Name(id=called) | ast.Attribute(attr=called), args=args):
+            if called in POSITIONS:
+                yield from args[POSITIONS[called] :][:1]
+
+            # Helpers that build a health check take its reason after its result.
+            for position, argument in enumerate(args[:-1]):
+                if isinstance(argument, ast.Attribute) and ast.unparse(argument.value) == "Result":
+                    yield args[position + 1]
+        case ast.Assign(targets=[ast.Name(id="reason")], value=value):
+            yield value
+        case ast.Dict(keys=keys, values=values):
+            yield from (value for key, value in zip(keys, values, strict=True) if getattr(key, "value", "") == "reason")
+
+
+def _values(node: ast.expr | None, constants: dict[str, ast.expr | None]) -> Iterator[str]:
+    match node:
+        case ast.Constant(value=str(text)) if text.isalnum() and text[0].isupper():
+            yield text
+        case ast.Name(id=name):
+            yield from _values(constants.get(name), {})
+        case ast.IfExp(body=body, orelse=orelse):
+            yield from _values(body, constants)
+            yield from _values(orelse, constants)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("folder", FOLDERS)
+def test_reasons_in_the_source_are_listed(folder: str) -> None:
+    """Health checks, held changes and the node declare no list of their reasons."""
+    found = set()
+    for path in (SOURCE / folder).rglob("*.py"):
+        tree = ast.parse(path.read_text())
+        constants = {ast.unparse(node.target): node.value for node in tree.body if isinstance(node, ast.AnnAssign)}
+        expressions = [value for node in ast.walk(tree) for value in _reason_expressions(node)]
+        found |= {reason for value in expressions for reason in _values(value, constants)}
+
+    assert found
+    assert found - INTERNAL - QUOTED - listed() == set()
+
+
+def test_declared_reasons_are_listed() -> None:
+    held = {value for name, value in vars(causes).items() if name.isupper() and isinstance(value, str)}
+    common = {CHECKS_PASS, NOT_CHECKED, NOT_WORKING, OUTDATED, PAUSED, UNPARSEABLE}
+    composed = {f"{part}{state}" for part in ("API", "Scheduler") for state in ("Up", "Down")}
+    assert (declared_reasons() | held | common | composed) - INTERNAL - listed() == set()
+
+
+def test_no_reason_has_two_notes() -> None:
+    keys = [key.value for key, _ in yaml.compose((ROOT / NOTES).read_text()).value]
+    names = [name for key in keys for name in key.split(", ")]
+    assert {name for name in names if names.count(name) > 1} == set()
+
+
+def test_index_links_to_a_table_on_any_page() -> None:
+    text = index({"PoolFull", "ExportFull"}, {"docs/new/storage.md": TABLE}, {})
+    assert "| `ExportFull` | [Storage: It is down](../new/storage.md#it-is-down) |" in text
+
+
+def test_a_mention_is_no_explanation() -> None:
+    with pytest.raises(SystemExit, match="PoolLost is not explained"):
+        index({"PoolLost"}, {"docs/storage.md": TABLE + "| `PoolSlow` | Unlike `PoolLost` |\n"}, {})
+
+
+def test_note_that_repeats_a_table_is_refused() -> None:
+    with pytest.raises(SystemExit, match="PoolFull has a row"):
+        index(set(), {"docs/storage.md": TABLE}, {"PoolFull": "Add space."})
