@@ -105,6 +105,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/target-clusters.md
   - Reference:
       - reference/commands.md
+      - reference/reasons.md
       - reference/helm-values.md
       - Resources:
           - reference/keystone.md
