@@ -8,15 +8,19 @@ import shlex
 import shutil
 import signal
 import sys
+import threading
 from asyncio import to_thread
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from importlib.resources import files
 from pathlib import Path
 
 import pytest
 import requests
+import yaml
 from tests.delegation.harness import spiffe_id
+from tests.docs.commands import blocks, commands
 from tests.real import glance as real_glance
 from tests.real.delegation.cloud import KEYSTONE_CONF, Cloud
 from tests.real.environments import ROOT, UV, install_moorage_auth, run
@@ -29,6 +33,8 @@ from moorage.delegation.admin.snippets import Svid, snippets
 from moorage.delegation.audit.reader import details
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
+GUIDE = "docs/delegation/glance.md"
+SCHEDULED_COPY = "Copy images on a schedule"
 TOKEN_LIFETIME = 30
 PART = os.urandom(1_300_000)  # more than one segment, and not a multiple of it
 
@@ -69,7 +75,7 @@ def configuration(service, name, folder, base=""):
         project_id=account.project_id,
         www_authenticate_uri=service.cloud.url,
     )
-    return parser, [snippet.text.replace("\\\n", "") for snippet in printed if snippet.target == "shell"]
+    return parser, {snippet.target: snippet.text.replace("\\\n", "") for snippet in printed}
 
 
 def register(service, command):
@@ -81,19 +87,28 @@ def register(service, command):
 
 
 @contextmanager
-def serve_glance(folder, conf):
+def serve_glance(folder, conf, filters):
     venv, port = real_glance.environment(), free_port()
     plugins = install_moorage_auth(venv, folder / "plugins")
     options = ("--python", venv, "--target", plugins, "--no-deps", "--require-hashes")
     run(UV, "pip", "install", *options, "-r", Path(__file__).with_name("swiftclient.txt"))
     shutil.copyfile(venv / "glance.db", folder / "glance.db")
+    (folder / "policy.yaml").write_text(blocks(GUIDE, SCHEDULED_COPY, "yaml")[0])
+
+    paste = configparser.ConfigParser(interpolation=None)
+    paste.read(conf["paste_deploy"]["config_file"])
+    paste.read_string(filters)
+    conf["paste_deploy"]["config_file"] = str(folder / "paste.ini")
+    with (folder / "paste.ini").open("w") as file:
+        paste.write(file)
+
     with (folder / "glance-api.conf").open("w") as file:
         conf.write(file)
     argv = [str(venv / "bin/gunicorn"), "--bind", f"127.0.0.1:{port}", "--timeout", "0", "--preload"]
     env = {"PATH": os.defpath, "HOME": str(folder), "OS_GLANCE_CONFIG_DIR": str(folder), "PYTHONPATH": str(plugins)}
     command = Command("glance", [*argv, "glance.wsgi.api:application"], folder, env, signal.SIGINT)
     with running(command, port=port, limit=180):
-        yield f"http://127.0.0.1:{port}/v2"
+        yield f"http://127.0.0.1:{port}"
 
 
 @dataclass
@@ -109,8 +124,21 @@ class Glance:
         assert response.status_code == 201, response.text
         return f"/images/{response.json()['id']}"
 
-    async def upload(self, image, token, data, to="file"):
-        return await self.call("PUT", f"{image}/{to}", token, {"Content-Type": "application/octet-stream"}, data=data)
+    async def upload(self, image, token, data, to="file", store="objects"):
+        headers = {"Content-Type": "application/octet-stream", "X-Image-Meta-Store": store}
+        return await self.call("PUT", f"{image}/{to}", token, headers, data=data)
+
+    async def start_import(self, image, token, name, store="objects", **method):
+        body = {"method": {"name": name, **method}, "stores": [store]}
+        return (await self.call("POST", f"{image}/import", token, json=body)).status_code
+
+    async def after_import(self, image, token):
+        def has_ended():
+            tasks = requests.get(f"{self.url}{image}/tasks", headers={"X-Auth-Token": token}).json()["tasks"]
+            return all(task["status"] in ("success", "failure") for task in tasks)
+
+        await to_thread(poll, has_ended, what="the end of the import", limit=90, interval=1)
+        return (await self.call("GET", image, token)).json()
 
     async def status(self, image, token):
         return (await self.call("GET", image, token)).json()["status"]
@@ -131,10 +159,17 @@ async def glance(service, cloud, tmp_path):
 
         folder = tmp_path / "glance-api"
         base = (real_glance.DATABASE + real_glance.CONF).format(folder=folder, venv=real_glance.environment())
-        conf, [command] = configuration(service, "glance", tmp_path, base)
+        conf, printed = configuration(service, "glance", tmp_path, base)
         conf["objects"].update(swift_store_large_object_size="1", swift_store_large_object_chunk_size="1")
-        register(service, command)
-        return stack.enter_context(serve_glance(folder, conf))
+        conf["DEFAULT"]["enabled_backends"] += ",local:file"
+        conf["DEFAULT"]["enabled_import_methods"] = "[glance-direct,web-download,copy-image]"
+        conf["import_filtering_opts"] = {"allowed_hosts": "[127.0.0.1]", "allowed_ports": "[]"}
+        register(service, printed["shell"])
+
+        url = stack.enter_context(serve_glance(folder, conf, printed.get("glance-api-paste.ini", "")))
+        endpoint_id = cloud.create("endpoint", service_id=cloud.services["image"], interface="public", url=url)
+        stack.callback(cloud.call, "DELETE", f"/endpoints/{endpoint_id}")
+        return f"{url}/v2"
 
     with ExitStack() as stack:
         yield Glance(await to_thread(deploy, stack))
@@ -173,7 +208,105 @@ async def test_upload_outlives_its_token(glance, service, cloud, alice):
     assert (await glance.call("DELETE", image, login(alice))).status_code == 204
 
 
-async def test_failed_exchange_leaves_the_image_queued(glance, service, proxy, alice):
+@pytest.fixture
+def source():
+    """A web server that sends the second half of its image only after `resume` is set."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("Content-Length", str(2 * len(PART)))
+            self.end_headers()
+            self.wfile.write(PART)
+            server.resume.wait()
+            self.wfile.write(PART)
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.resume = threading.Event()
+        server.url = f"http://127.0.0.1:{server.server_port}/image"
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield server
+        server.resume.set()
+        server.shutdown()
+
+
+async def outlast_issued_tokens(user):
+    """All tokens have the same lifetime, so the newest one expires last."""
+    headers = {"X-Auth-Token": user.cloud.admin_token, "X-Subject-Token": login(user)}
+
+    def has_expired():
+        return requests.head(f"{user.cloud.url}/auth/tokens", headers=headers).status_code == 404
+
+    await to_thread(poll, has_expired, what="the expiry of a token", limit=2 * TOKEN_LIFETIME, interval=1)
+
+
+async def test_download_outlives_its_tokens_unless_revoked(glance, service, cloud, alice, source):
+    kept, revoked = [await glance.create(login(alice)) for _ in range(2)]
+    for image in (kept, revoked):
+        token = login(alice)
+        assert await glance.start_import(image, token, "web-download", uri=source.url) == 202
+
+    cloud.revoke(token)
+    await outlast_issued_tokens(alice)
+    source.resume.set()
+
+    imported = await glance.after_import(kept, cloud.admin_token)
+    assert (imported["status"], imported["os_hash_value"]) == ("active", hashlib.sha512(PART * 2).hexdigest())
+    assert await glance.holds(kept, login(alice), PART * 2)
+    assert (await glance.after_import(revoked, cloud.admin_token))["status"] == "queued"
+
+    # Neither a finished import nor a refused one keeps its token alive.
+    assert await glance.start_import(kept, login(alice), "web-download", uri=source.url) == 409
+    exchanges = await service.events("on_behalf_of.exchange")
+    await outlast_issued_tokens(alice)
+    assert len(await service.events("on_behalf_of.exchange")) == len(exchanges)
+
+
+async def test_copy_outlives_its_tokens(glance, cloud, alice, tmp_path):
+    image = await glance.create(login(alice))
+    assert (await glance.upload(image, login(alice), PART, store="local")).status_code == 204
+    [stored] = (tmp_path / "glance-api/images").iterdir()
+    stored.unlink()
+    os.mkfifo(stored)  # Glance waits for the data, as from a slow store
+
+    assert await glance.start_import(image, login(alice), "copy-image") == 202
+    await outlast_issued_tokens(alice)
+    await to_thread(stored.write_bytes, PART)
+
+    await assert_copied(glance, image, alice)
+
+
+async def assert_copied(glance, image, owner):
+    admin = owner.cloud.admin_token
+    assert (await glance.after_import(image, admin))["stores"] == "local,objects"
+    assert (await glance.call("DELETE", image.replace("images", "stores/local"), admin)).status_code == 204
+    assert await glance.holds(image, login(owner), PART)
+
+
+async def test_scheduled_copy_follows_the_guide(glance, service, cloud, alice, tmp_path):
+    image = await glance.create(login(alice))
+    assert (await glance.upload(image, login(alice), PART, store="local")).status_code == 204
+    client = real_glance.OpenStackClient.install(tmp_path / "job")
+    registration, grant, copy = commands(GUIDE, SCHEDULED_COPY)
+
+    await to_thread(register, service, registration.replace("SPIFFE_ID", spiffe_id("copier")))
+    member = {"OS_AUTH_URL": cloud.url, "OS_USER_ID": alice.id, "OS_PASSWORD": PASSWORD}
+    member |= {"OS_PROJECT_ID": alice.project_id, "OS_DELEGATION_ENDPOINT": service.public}
+    granted = await to_thread(client.run, *grant.split()[1:], **member)
+    assert granted.returncode == 0, granted.stderr
+
+    cert, key = service.authority.x509_svid(spiffe_id("copier"), tmp_path / "copier")
+    clouds = yaml.safe_load(blocks(GUIDE, SCHEDULED_COPY, "yaml")[1].replace("GRANT_ID", granted.stdout.strip()))
+    svid = {"svid_cert": str(cert), "svid_key": str(key), "bundle": str(service.directory / "dev/ca.pem")}
+    clouds["clouds"]["copier"]["auth"] |= svid | {"auth_url": service.internal}
+    (client.folder / "clouds.yaml").write_text(yaml.safe_dump(clouds))
+
+    copied = await to_thread(client.run, *copy.replace("IMAGE", Path(image).name).split()[1:])
+    assert copied.returncode == 0, copied.stderr
+    await assert_copied(glance, image, alice)
+
+
+async def test_failed_exchange_leaves_the_image_queued(glance, service, proxy, alice, source):
     image = await glance.create(login(alice))
     proxy.respond("/role_assignments", 503, {})
     response = await glance.upload(image, login(alice), b"data")
@@ -183,7 +316,13 @@ async def test_failed_exchange_leaves_the_image_queued(glance, service, proxy, a
     await service.update("glance", enabled=False)
     response = await glance.upload(image, login(alice), b"data")
     assert (response.status_code, "invalid_client" in response.text) == (403, True)
+    assert await glance.start_import(image, login(alice), "web-download", uri=source.url) == 403
     assert await glance.status(image, login(alice)) == "queued"
+
+    other = await glance.create(login(alice))
+    for body, status in (({"stores": 1}, 400), ({"method": {"name": "glance-direct"}, "stores": ["unknown"]}, 409)):
+        assert (await glance.call("POST", f"{other}/import", login(alice), json=body)).status_code == status
+    assert await glance.start_import(other, login(alice), "web-download", "local", uri=source.url) == 202
 
     await service.update("glance", enabled=True)
     assert (await glance.upload(image, login(alice), PART)).status_code == 204
@@ -212,4 +351,4 @@ async def test_other_requests_work_as_documented(glance, service, cloud, alice):
 def test_guide_shows_the_printed_store():
     template = (files("moorage.delegation.admin.snippets") / "glance.txt").read_text()
     store = template[template.index("[DEFAULT]") : template.index("$internal")]
-    assert store in (ROOT / "docs/delegation/glance.md").read_text()
+    assert store in (ROOT / GUIDE).read_text()

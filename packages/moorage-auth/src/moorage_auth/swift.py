@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
-from weakref import WeakKeyDictionary
 
 import webob.exc
 from glance_store import exceptions, location  # type: ignore[import-not-found]
@@ -36,10 +35,6 @@ SVID_OPTIONS = [
 OPTIONS = [cfg.StrOpt("delegation_url", help="URL of the delegation service's internal listener."), *SVID_OPTIONS]
 # glance_store looks for this name in the driver's module.
 StoreLocation = swift.StoreLocation
-
-# The session of each request that uploads, by request context and backend. After an upload, Glance sets the container's
-# ACL through a new Store, when the token in the context may have expired.
-_sessions: WeakKeyDictionary[Any, dict[str, Session]] = WeakKeyDictionary()
 
 
 class Store(swift.MultiTenantStore):  # type: ignore[misc]
@@ -95,16 +90,12 @@ class Store(swift.MultiTenantStore):  # type: ignore[misc]
                 raise exceptions.Invalid(f"The image has {written} bytes, but its declared size is {image_size}")
         return tuple(result)
 
-    @contextmanager
-    def _on_behalf_of(self, context: Any) -> Iterator[None]:
-        """Exchange the caller's token, and renew it even while one slow segment is being written."""
+    def exchange(self, context: Any) -> Session | None:
+        """Return the request's session, with an exchanged token. Return None if its token is delegated."""
         _, claims = peek(context.auth_token or "") or ({}, {})
         if "delegation_context" in claims:
-            LOG.warning(
-                "The caller's token is delegated and cannot be exchanged; the upload must end before it expires"
-            )
-            yield
-            return
+            return None
+
         auth = OnBehalfOf(
             self._options.delegation_url,
             token=context.auth_token,
@@ -112,14 +103,29 @@ class Store(swift.MultiTenantStore):  # type: ignore[misc]
             audience=self.service_type,
             **self._svid,
         )
-        session = _sessions.setdefault(context, {}).setdefault(self.backend_group, Session(auth))
+        session = _sessions(context).setdefault(self.backend_group, Session(auth))
+        with _http_errors():
+            session.get_token()
+        return session
+
+    @contextmanager
+    def _on_behalf_of(self, context: Any) -> Iterator[None]:
+        """Exchange the caller's token, and renew it even while one slow segment is being written."""
+        session = self.exchange(context)
+        if session is None:
+            LOG.warning(
+                "The caller's token is delegated and cannot be exchanged; the upload must end before it expires"
+            )
+            yield
+            return
+
         assert isinstance(session.auth, OnBehalfOf)
         with _http_errors(), session.auth.keep_alive(session):
             yield
 
     def get_connection(self, location: Any, context: Any = None) -> Any:
         """Connect with the upload's current token. A request that uploads nothing carries the caller's own."""
-        session = _sessions.get(context, {}).get(self.backend_group)
+        session = _sessions(context).get(self.backend_group)
         with _http_errors():
             token = session.get_token() if session else context.auth_token
         return self.get_store_connection(token, location.swift_url)
@@ -128,6 +134,16 @@ class Store(swift.MultiTenantStore):  # type: ignore[misc]
         if context is None:
             raise _misconfigured("a multi-tenant store needs a user's request")
         return _Connections(self, store_location, context)
+
+
+def _sessions(context: Any) -> dict[str, Session]:
+    """Return the sessions of a request by backend.
+
+    They belong to its context, because Glance sets the container's ACL through a new Store, when the user's token may
+    have expired. They are an attribute, because `copy-image` runs with a shallow copy of the context.
+    """
+    sessions: dict[str, Session] = vars(context).setdefault("_moorage_sessions", {})
+    return sessions
 
 
 @dataclass

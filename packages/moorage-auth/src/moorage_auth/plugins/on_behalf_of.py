@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
 from keystoneauth1 import exceptions
@@ -61,8 +61,15 @@ class OnBehalfOf(DelegationPlugin):
             stop.set()
             thread.join()
 
-    def _renew_until(self, session: Session, stop: threading.Event) -> None:
-        while not stop.wait(max(self._next_request_at - time.time(), 0.1)):
+    def keep_alive_while(self, session: Session, is_needed: Callable[[], bool]) -> None:
+        """Renew in the background, for work that continues in another thread. `is_needed` runs before each renewal."""
+        arguments = (session, threading.Event(), is_needed)
+        threading.Thread(target=self._renew_until, args=arguments, name="token-renewal", daemon=True).start()
+
+    def _renew_until(
+        self, session: Session, stop: threading.Event, is_needed: Callable[[], bool] = lambda: True
+    ) -> None:
+        while not stop.wait(max(self._next_request_at - time.time(), 0.1)) and is_needed():
             try:
                 self.get_access(session)
             except Unavailable as error:
