@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from moorage.core.meta import JsonObject
 from moorage.delegation.admin.cloud import Cloud
 from moorage.delegation.admin.stacks import list_stacks
-from moorage.keystone.offboarding.credentials import has_expired
+from moorage.keystone.audit.snapshot import has_ended
 from moorage.keystone.offboarding.model import Access, Dependent, Inventory, Kind
 
 
@@ -23,7 +23,7 @@ def read_grants(cloud: Cloud, user_id: str) -> list[Access]:
 
 def _usable_grants(cloud: Cloud, query: JsonObject) -> list[JsonObject]:
     grants = cloud.collect("service_grants", "service-grants", query=query)
-    return [grant for grant in grants if grant["enabled"] and not has_expired(grant)]
+    return [grant for grant in grants if grant["enabled"] and not has_ended(grant)]
 
 
 def _access(kind: Kind, grant: JsonObject) -> Access:

@@ -56,6 +56,9 @@ _TIMEOUT: Final = 120
 @click.option(
     "--keystone-version", metavar="VERSION", help="Check advisories against this output of `keystone-manage --version`."
 )
+@click.option(
+    "--no-trusts", is_flag=True, help="Expect trusts to be off: report each one, and each EC2 credential of a trust."
+)
 @click.option("--out", type=click.Path(), metavar="FOLDER", help="Write manifests for what was found to this folder.")
 @click.option("--keystone", default="keystone", help="Name of the ExternalKeystone in those manifests.")
 @click.option("--namespace", "-n", default="openstack", help="Namespace of those manifests.")
@@ -80,6 +83,7 @@ def command(
     current: tuple[Path, ...] = (),
     keystone_version: str | None = None,
     deployed_by: str | None = None,
+    no_trusts: bool = False,
 ) -> None:
     """Find dangerous, broken and stale settings in any Keystone.
 
@@ -119,7 +123,7 @@ def command(
 
     with open_cloud(os_cloud, _TIMEOUT) as region:
         api = Api(region)
-        snapshot = collect(api, progress, directories, configs, conf, keystone_version or "")
+        snapshot = collect(api, progress, directories, configs, conf, keystone_version or "", no_trusts=no_trusts)
         failure = _check_headers(api, snapshot, progress) if check_headers else None
 
     snapshot.apache = deployment.oidc_config.directives

@@ -6,9 +6,9 @@ up to a limit, so that the number of requests does not grow with the number of u
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from datetime import UTC, datetime
 from typing import Final, TypeVar
 
 from moorage.core.errors import InputError, TransportError
@@ -24,7 +24,7 @@ from .canary import MAPPINGS, PROVIDERS, is_canary_mapping, is_canary_provider
 from .checks.providers import restorable_mappings
 from .directories import Directories, try_directories
 from .rules import rule_fault, rules_of, rules_of_provider
-from .snapshot import Collection, Conf, Credential, FederatedUser, GroupRef, Snapshot, is_admin_role
+from .snapshot import Collection, Conf, Credential, FederatedUser, GroupRef, Snapshot, has_ended, is_admin_role
 
 MAX_ADMIN_GROUPS: Final = 20
 MAX_ADMINISTRATORS: Final = 50
@@ -74,6 +74,8 @@ def collect(
     domain_files: Mapping[str, JsonObject] | None = None,
     conf: Conf | None = None,
     version: str = "",
+    *,
+    no_trusts: bool = False,
 ) -> Snapshot:
     """Raises InputError if the credential can read nothing, and TransportError if Keystone stops responding."""
     reader = _Reader(api, progress)
@@ -97,7 +99,9 @@ def collect(
     reader.read_credentials()
     reader.read_federated_users()
     reader.read_federated_credentials()
-    reader.read_trusts()
+    trusts = reader.read_trusts()
+    if no_trusts:
+        reader.read_trust_leftovers(trusts)
     if directories != "none":
         reader.read_enabled_flags()
 
@@ -339,37 +343,47 @@ class _Reader:
                 self._add_credentials(id, "application credential", credentials)
 
         if snapshot.federated_users:
-            self._read_ec2_credentials()
-
-    def _read_ec2_credentials(self) -> None:
-        what = "EC2 credentials of federated users"
-        if self._api.has_application_credential:
-            self.snapshot.gaps.append(Gap("skipped", what, "Keystone may hide them from an application credential"))
-            return
-
-        with self._reading(what):
-            for item in self._list(what, "/credentials", "credentials", {"type": "ec2"}):
+            for item in self._ec2_credentials("EC2 credentials of federated users", if_hidden="skipped"):
                 self._add_credentials(item["user_id"], "EC2 credential", [item])
+
+    def _ec2_credentials(self, what: str, *, if_hidden: str) -> list[JsonObject]:
+        if self._api.has_application_credential:
+            self.snapshot.gaps.append(Gap(if_hidden, what, "Keystone may hide them from an application credential"))
+            return []
+
+        return list(self._collection(what, "/credentials", "credentials", {"type": "ec2"}).items.values())
 
     def _add_credentials(self, user_id: str, kind: str, items: Sequence[JsonObject]) -> None:
         """Keep only the project, because Keystone lists EC2 credentials with their secrets."""
         if user := self.snapshot.federated_users.get(user_id):
-            user.credentials += [Credential(kind, item["project_id"]) for item in items if _is_usable(item)]
+            usable = (item for item in items if item.get("project_id") and not has_ended(item))
+            user.credentials += [Credential(kind, item["project_id"]) for item in usable]
 
-    def read_trusts(self) -> None:
-        trusts = self._collection("trusts", "/OS-TRUST/trusts", "trusts").items
-        for trust in trusts.values():
+    def read_trusts(self) -> Collection[JsonObject]:
+        trusts = self._collection("trusts", "/OS-TRUST/trusts", "trusts")
+        for trust in trusts.items.values():
             self._add_credentials(trust["trustor_user_id"], "trust", [trust])
 
         administrators = self.snapshot.administrators
         lasting = [
             id
-            for id, item in trusts.items()
+            for id, item in trusts.items.items()
             if not item.get("expires_at") and item["trustor_user_id"] in administrators
         ]
         for id in self._limited("trusts of administrators", sorted(lasting), MAX_TRUSTS):
             with self._reading(f"trust {id}", may_be_absent=True):
                 self.snapshot.trusts.append(member(self._api.get(f"/OS-TRUST/trusts/{quoted(id)}"), "trust", "id"))
+
+        return trusts
+
+    def read_trust_leftovers(self, trusts: Collection[JsonObject]) -> None:
+        """Keystone also lists trusts that have ended, although they can be neither used nor deleted."""
+        live = {id: item for id, item in trusts.items.items() if not has_ended(item)}
+        self.snapshot.forbidden_trusts = Collection(live, trusts.is_complete)
+
+        for item in self._ec2_credentials("EC2 credentials of trusts", if_hidden="forbidden"):
+            if trust := _trust_of(item):
+                self.snapshot.trust_credentials.append({"id": item["id"], "user": item["user_id"], "trust": trust})
 
     def _collection(
         self, what: str, path: str, key: str, query: Mapping[str, str] | None = None
@@ -428,8 +442,9 @@ class _Reader:
             yield item
 
 
-def _is_usable(credential: JsonObject) -> bool:
-    """Keystone's times are in UTC, whether or not they name the zone."""
-    expiry = credential.get("expires_at")
-    has_expired = expiry and datetime.fromisoformat(expiry).replace(tzinfo=UTC) <= datetime.now(UTC)
-    return bool(credential.get("project_id")) and not has_expired
+def _trust_of(credential: JsonObject) -> str:
+    """The owner of a credential can store any text as its blob."""
+    try:
+        return str(json.loads(credential["blob"])["trust_id"] or "")
+    except (LookupError, RecursionError, TypeError, ValueError):
+        return ""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Generic, NamedTuple, TypeVar
 
 from moorage.core.meta import JsonObject
@@ -113,6 +114,10 @@ class Snapshot:
     shows_debug_details: bool | None = None
     text_flag_domains: set[str] = field(default_factory=set)
     """IDs of the domains in which a user's `enabled` was text."""
+    forbidden_trusts: Collection[JsonObject] = field(default_factory=Collection)
+    """The trusts that have neither expired nor been used up, if the cloud should have none."""
+    trust_credentials: list[JsonObject] = field(default_factory=list)
+    """In such a cloud, the ID, user and trust of each EC2 credential that was created under a trust."""
 
     def domain_id(self, reference: JsonObject) -> str | None:
         """Resolve a rule's domain. Names ignore case, as they do in MySQL."""
@@ -141,3 +146,14 @@ class Snapshot:
 def is_admin_role(role: JsonObject) -> bool:
     """oslo.policy compares role names without regard to case. A domain's own roles never reach a token."""
     return str(role.get("name", "")).lower() == "admin" and not (role.get("domain_id") or role.get("domain"))
+
+
+def has_ended(credential: JsonObject) -> bool:
+    """Whether a credential or trust has expired or is used up. A time without a zone is in UTC."""
+    if credential.get("remaining_uses") == 0:
+        return True
+    if not credential.get("expires_at"):
+        return False
+
+    expiry = datetime.fromisoformat(credential["expires_at"])
+    return expiry.replace(tzinfo=expiry.tzinfo or UTC) <= datetime.now(UTC)

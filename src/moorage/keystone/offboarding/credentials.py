@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator
-from datetime import UTC, datetime
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.audit.api import Api
+from moorage.keystone.audit.snapshot import has_ended
 from moorage.openstack.identity.requests import quoted
 
 from .accounts import read_account
@@ -28,18 +28,10 @@ def read_credentials(reader: Reader, account: Account, project_api: Api) -> list
     ]
 
 
-def has_expired(item: JsonObject) -> bool:
-    if not item.get("expires_at"):
-        return False
-
-    expiry = datetime.fromisoformat(item["expires_at"])
-    return expiry.replace(tzinfo=expiry.tzinfo or UTC) <= datetime.now(UTC)
-
-
 def _application_credentials(reader: Reader, account: Account) -> Iterator[Access]:
     path = f"/users/{quoted(account.id)}/application_credentials"
     for item in reader.items("application credentials", path):
-        if has_expired(item):
+        if has_ended(item):
             continue
 
         roles = [role["name"] for role in item["roles"]]
@@ -93,7 +85,7 @@ def _oauth1_tokens(reader: Reader, account: Account, project_api: Api) -> Iterat
 
     path = f"/users/{quoted(account.id)}/OS-OAUTH1/access_tokens"
     for item in Reader(project_api, reader.gaps).items("OAuth1 tokens", path):
-        if has_expired(item):
+        if has_ended(item):
             continue
 
         yield Access(
@@ -109,7 +101,7 @@ def _oauth1_tokens(reader: Reader, account: Account, project_api: Api) -> Iterat
 def _trusts(reader: Reader, account: Account, kind: Kind) -> Iterator[Access]:
     party = "trustor" if kind is Kind.TRUST else "trustee"
     for item in reader.items(f"trusts as {party}", "/OS-TRUST/trusts", {f"{party}_user_id": account.id}):
-        if has_expired(item) or item.get("remaining_uses") == 0:  # still listed, but neither usable nor deletable
+        if has_ended(item):  # still listed, but neither usable nor deletable
             continue
 
         if kind is Kind.TRUST:

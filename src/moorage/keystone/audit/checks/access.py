@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Iterator
 
+from moorage.core.meta import JsonObject
 from moorage.keystone.audit import findings
-from moorage.keystone.audit.snapshot import Snapshot, is_admin_role
+from moorage.keystone.audit.snapshot import Collection, Snapshot, is_admin_role
 from moorage.keystone.mapping.direct_roles import direct_role
-from moorage.openstack.audit.findings import Finding
+from moorage.openstack.audit.findings import Finding, Repair
 from moorage.openstack.identity.directory import is_mapped_id
 
 
 def check(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _trusts(snapshot)
+    yield from _forbidden_trusts(snapshot)
     yield from _credentials(snapshot)
     yield from _directory_administrators(snapshot)
     yield from _missing_actors(snapshot)
@@ -25,6 +28,37 @@ def _trusts(snapshot: Snapshot) -> Iterator[Finding]:
             trustor = snapshot.administrators[trust["trustor_user_id"]]
             why = f"user {trust['trustee_user_id']} holds the admin role of {trustor} for ever"
             yield findings.ADMIN_TRUST_NEVER_EXPIRES.found(f"trust {trust['id']}", why)
+
+
+def _forbidden_trusts(snapshot: Snapshot) -> Iterator[Finding]:
+    trusts = snapshot.forbidden_trusts
+    for id, trust in trusts.items.items():
+        if _has_lost_its_origin(trust, trusts):
+            continue
+
+        place = f"on project {trust['project_id']}" if trust.get("project_id") else "without a project"
+        why = f"user {trust['trustee_user_id']} acts for user {trust['trustor_user_id']} {place}"
+        repair = None if trust.get("redelegated_trust_id") else _deletion("trust", id)
+        yield findings.TRUST_REMAINS.found(f"trust {id}", why, repair)
+
+    for credential in snapshot.trust_credentials:
+        id = credential["id"]
+        why = f"belongs to user {credential['user']}, and was created under trust {credential['trust']}"
+        yield findings.TRUST_CREDENTIAL_REMAINS.found(f"EC2 credential {id}", why, _deletion("credential", id))
+
+
+def _has_lost_its_origin(trust: JsonObject, trusts: Collection[JsonObject]) -> bool:
+    """Keystone refuses a redelegated trust once any trust above it is gone, but may still list it."""
+    while parent := trust.get("redelegated_trust_id"):
+        if trusts.lacks(parent):
+            return True
+        trust = trusts.items.get(parent, {})
+
+    return False
+
+
+def _deletion(kind: str, id: str) -> Repair:
+    return Repair("Once nothing needs it, delete it", f"delete-{kind}", (f"openstack {kind} delete {shlex.quote(id)}",))
 
 
 def _credentials(snapshot: Snapshot) -> Iterator[Finding]:
