@@ -1,5 +1,6 @@
 """Each make target asks for its own Debian packages, and installing them enables and starts nothing."""
 
+import fcntl
 import os
 import subprocess
 from pathlib import Path
@@ -72,9 +73,27 @@ def system(tmp_path):
     return tmp_path
 
 
-def install(system, *names, apt_status=0):
+def start(system, *names, apt_status=0, **options):
     environment = {"PATH": f"{system}/bin:/usr/bin:/bin", "DPKG_ROOT": str(system), "APT_STATUS": str(apt_status)}
-    return subprocess.run([ROOT / "tools/debian-packages", *names], env=environment, check=False).returncode
+    return subprocess.Popen([ROOT / "tools/debian-packages", *names], env=environment, **options)
+
+
+def install(system, *names, apt_status=0):
+    return start(system, *names, apt_status=apt_status).wait()
+
+
+@pytest.mark.parametrize("name", ["var/lib/apt/lists/lock", "var/lib/dpkg/lock-frontend"])
+def test_installation_waits_for_another_apt(system, name):
+    (system / name).parent.mkdir(parents=True)
+    with (system / name).open("w") as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX)
+        process = start(system, "server", stdout=subprocess.PIPE, text=True)
+
+        assert any(name in line for line in process.stdout)
+        assert list((system / "usr/sbin").iterdir()) == []
+
+    process.communicate()
+    assert (process.returncode, (system / "apt.log").exists()) == (0, True)
 
 
 @pytest.mark.parametrize("apt_status", [0, 100])

@@ -931,7 +931,6 @@ spec:
                         required:
                         - role
                       description: Further roles, which may be inherited, domain-specific, or on another domain or the system.
-                        Release 0.5 and earlier ignore them.
                       maxItems: 1000
                       x-kubernetes-list-type: atomic
                   required:

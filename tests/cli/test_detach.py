@@ -25,6 +25,7 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import PODS
 from moorage.linux import pidfd_open, pidfd_send_signal
+from moorage.node.pods.container import alive, read_running
 from moorage.node.pods.orphans import live_runs
 
 pytestmark = pytest.mark.slow
@@ -150,7 +151,9 @@ def test_down_does_not_signal_a_pid_that_lost_the_lock(data, monkeypatch):
     with lock_data(data):
         pass
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as successor:
-        monkeypatch.setattr("moorage.app.machine.down.process_in", Mock(side_effect=[successor.pid, None]))
+        monkeypatch.setattr(
+            "moorage.app.machine.down.running_machines", Mock(return_value={successor.pid: data / "lock"})
+        )
         stop_machine(data, 5)
     assert successor.returncode == 0
 
@@ -172,15 +175,40 @@ def test_down_reports_a_machine_that_does_not_stop(data, moorage):
     assert "has not stopped after 1 s" in result.stderr
 
 
-@pytest.mark.e2e
-async def test_down_stops_the_pods_of_a_killed_machine(data, moorage):
-    moorage("up", "--detach", "--data", data)
+async def start_pod(data):
     async with Client(load_kubeconfig(data / "kubeconfig")) as client:
         await client.create(PODS, pod("survivor", "sleep", "infinity"))
         async with aclosing(until(client, PODS, Key("default", "survivor"))) as states:
             async for state in states:
                 if state["status"].get("phase") == "Running":
                     break
+
+
+@pytest.mark.e2e
+async def test_machine_is_restored_after_its_directory_is_lost(data, moorage):
+    moorage("up", "--detach", "--data", data)
+    await start_pod(data)
+    container = read_running(*live_runs(*data.glob("node/pods/*")))
+    assert moorage("backup", "backup.tar.gz", "--data", data).returncode == 0
+    shutil.rmtree(data)
+
+    assert "moorage down" in moorage("restore", "backup.tar.gz", "--data", data).stderr
+    assert "nothing is running" in moorage("down", "--data", "other").stdout
+    assert moorage("down", "--data", data).stdout == f"stopped {data}\n"
+    assert not alive(container.pid, container.ticks)
+
+    for name in ("node/pods", "volumes/survived"):
+        (data / name).mkdir(parents=True, exist_ok=True)
+    assert moorage("restore", "backup.tar.gz", "--data", data).returncode == 0, list(data.rglob("*"))
+    assert (data / "before-restore/volumes/survived").exists()
+    assert moorage("up", "--detach", "--data", data).returncode == 0
+    assert moorage("get", "pod", "survivor", "-n", "default", "--kubeconfig", data / "kubeconfig").returncode == 0
+
+
+@pytest.mark.e2e
+async def test_down_stops_the_pods_of_a_killed_machine(data, moorage):
+    moorage("up", "--detach", "--data", data)
+    await start_pod(data)
     kill(data)
     (folder,) = data.glob("node/pods/*")
     assert live_runs(folder)

@@ -203,11 +203,17 @@ def build() -> Moorage:
 
 
 def _options(debug: bool) -> None:
-    """Manage Keystone identity backends, Cinder volume backends, OpenStack service delegation and Pocket-ID clients.
+    """Connect OpenStack to your directory, single sign-on and storage.
 
-    Try it with real servers:  moorage demo
-
-    Audit an existing cloud:   moorage keystone audit --os-cloud production
+    \b
+    Start with these commands:
+      moorage demo                            Try it with real servers.
+      moorage up --detach                     Run it on this machine.
+      moorage init ldap --out cloud           Write a manifest to edit.
+      moorage apply --wait -f cloud           Put manifests into effect.
+      moorage status -A                       See what works, and why not.
+      moorage keystone audit --os-cloud NAME  Check a cloud that you have.
+      moorage keystone explain-login USER     Find out why a login fails.
     """
     _state["debug"] = debug
 

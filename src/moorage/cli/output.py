@@ -96,14 +96,21 @@ def _error_width() -> int:
     return os.get_terminal_size(sys.stderr.fileno()).columns or 80
 
 
-def _wrapped(line: str, width: int) -> str:
+def print_prose(text: str, indent: str = "  ") -> None:
+    """On a terminal, wrap each line at words."""
+    width = shutil.get_terminal_size().columns if sys.stdout.isatty() else sys.maxsize
+    for line in text.split("\n"):
+        click.echo(_wrapped(line, width, indent))
+
+
+def _wrapped(line: str, width: int, indent: str = "  ") -> str:
     """Keep each `command` on one line, so that it can be pasted."""
     rows: list[str] = []
     for word in re.findall(r"\s*(?:`[^`]*`|\S)+", line.rstrip()):
         if rows and len(rows[-1]) + len(word) <= width:
             rows[-1] += word
         else:
-            rows.append(f"  {word.lstrip()}" if rows else word)
+            rows.append(indent + word.lstrip() if rows else word)
 
     return "\n".join(rows)
 

@@ -22,7 +22,7 @@ def command(archive: Path, data: str) -> None:
 
     Example:  moorage restore moorage.tar.gz --data /var/lib/moorage
     """
-    from moorage.app.backup.restore import restore_backup
+    from moorage.app.backup.restore import REMAINS, restore_backup
     from moorage.app.machine.data_lock import data_flag
     from moorage.app.machine.remembered_options import as_arguments, remembered_options
 
@@ -30,6 +30,8 @@ def command(archive: Path, data: str) -> None:
     restore_backup(archive, folder)
     click.echo(f"restored {archive} to {folder}")
     click.echo(f"next: moorage up {data_flag(folder)}")
+    if (folder / REMAINS).exists():
+        print_note(f"what the lost machine left is in {folder / REMAINS}; delete it once the restored one works")
     if dropped := shlex.join(as_arguments(remembered_options(folder).dropped)):
         print_note(f"add those of the original's options that are right for this host: {dropped}")
     else:

@@ -7,8 +7,7 @@ import time
 from dataclasses import dataclass, field
 from typing import Final
 
-import click
-
+from moorage.cli.output import print_note, print_prose
 from moorage.core.durations import format_age
 from moorage.core.meta import JsonObject
 from moorage.core.pending_edits import without_notice
@@ -30,6 +29,7 @@ class Progress:
     last: JsonObject | None = None
     has_shown_notice: bool = False
     started: float = field(default_factory=time.monotonic)
+    late_advice: str = ""
     _timer: asyncio.TimerHandle | None = None
 
     def record(self, line: str) -> bool:
@@ -39,6 +39,7 @@ class Progress:
 
         self.stop()
         self.message = line
+        self.late_advice = ""
         return True
 
     def report(self, line: str) -> None:
@@ -46,11 +47,12 @@ class Progress:
         if self.record(line):
             self._print()
 
-    def report_waiting(self, line: str) -> None:
-        """Print a line with the elapsed time, and repeat it for as long as it applies."""
+    def report_waiting(self, line: str, late_advice: str = "") -> None:
+        """Print a line with the elapsed time, and repeat it, with `late_advice`, for as long as it applies."""
         if not self.record(line):
             return
 
+        self.late_advice = late_advice
         if self.delay:
             self._timer = asyncio.get_running_loop().call_later(self.delay, self._repeat)
         else:
@@ -60,14 +62,16 @@ class Progress:
         if self._timer is not None:
             self._timer.cancel()
 
-    def _repeat(self) -> None:
+    def _repeat(self, advice: str = "") -> None:
         elapsed = time.monotonic() - self.started
         self._print(f" ({format_age(elapsed)})" if elapsed >= 1 else "")
-        self._timer = asyncio.get_running_loop().call_later(_REPEAT_SECONDS, self._repeat)
+        if advice and not self.quiet:
+            print_note(advice)
+        self._timer = asyncio.get_running_loop().call_later(_REPEAT_SECONDS, self._repeat, self.late_advice)
 
     def _print(self, suffix: str = "") -> None:
         """The notice of a pending edit is printed once."""
         brief = without_notice(self.message)
         if not self.quiet:
-            click.echo(printable(brief if self.has_shown_notice else self.message) + suffix)
+            print_prose(printable(brief if self.has_shown_notice else self.message) + suffix)
         self.has_shown_notice |= brief != self.message

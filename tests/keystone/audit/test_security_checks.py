@@ -124,4 +124,5 @@ def test_original_of_an_adopted_provider_is_not_stale(fake, run):
     output = run().stdout
 
     assert "0 stale; cannot tell for 14 of 14 security checks" in output
+    assert output.count("--keystone-version") == 1
     assert "whether mapping original is stale" in output

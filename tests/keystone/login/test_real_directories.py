@@ -129,6 +129,9 @@ async def test_each_account_is_explained(site, directory):
 
     site.grant("users", "ungrouped")
     assert await site.reasons("ungrouped") == {"ungrouped": None}
+    for name, source in (("plain", f"through group {GROUP}"), ("ungrouped", "assigned directly")):
+        roles = (await site.explain(name))["roleSources"]
+        assert {(item["role"], item["source"]) for item in roles} == {("member", source), ("reader", source)}
 
     site.cloud.update("domain", site.id_of("domains", site.domain), enabled=False)
     assert await site.reasons("plain") == {"plain": "DomainDisabled"}

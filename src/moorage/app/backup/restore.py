@@ -11,17 +11,24 @@ from pathlib import Path
 from typing import IO
 
 from moorage.app.backup import archive
-from moorage.app.machine.data_lock import LOCK, lock_data
+from moorage.app.machine.data_lock import LOCK, data_flag, lock_data
+from moorage.app.machine.state import running_machines
 from moorage.core.errors import InputError
-from moorage.files import sync_directory, sync_filesystem
+from moorage.files import create_directory, sync_directory, sync_filesystem
 
 _IGNORED = {LOCK, "lost+found"}
+_RECREATED = {"logs", "node", "volumes"}
+"""The folders that a running machine creates again after its directory was deleted."""
+REMAINS = "before-restore"
 
 
 def restore_backup(source: Path, data: Path) -> None:
     """Verify the whole archive, then extract it. The files belong to the caller until the node mounts them."""
     if not source.is_file():
         raise InputError(str(source), "is not a file", "Name an archive that `moorage backup` wrote")
+    if running_machines(data):
+        raise InputError(str(data), "is in use by a running machine", f"Run `moorage down {data_flag(data)}` first")
+
     _require_empty(data)
     with source.open("rb") as file:
         archive.read(file, str(source))
@@ -30,6 +37,7 @@ def restore_backup(source: Path, data: Path) -> None:
             with tempfile.TemporaryDirectory(prefix=".restore-", dir=data) as staging:
                 _extract(file, str(source), Path(staging))
                 sync_filesystem(data)
+                _set_remains_aside(data)
                 # The store moves last: `moorage up` refuses a used directory without one.
                 for path in sorted(Path(staging).iterdir(), key=lambda item: item.name == archive.STORE):
                     path.rename(data / path.name)
@@ -37,8 +45,19 @@ def restore_backup(source: Path, data: Path) -> None:
 
 
 def _require_empty(data: Path) -> None:
-    if data.exists() and (not data.is_dir() or set(os.listdir(data)) - _IGNORED):
+    if data.exists() and (not data.is_dir() or set(os.listdir(data)) - _IGNORED - _remains(data)):
         raise InputError(str(data), "is not an empty directory", "Move it aside, or name another one with --data")
+
+
+def _remains(data: Path) -> set[str]:
+    return _RECREATED.intersection(os.listdir(data)) if (data / "node").is_dir() else set()
+
+
+def _set_remains_aside(data: Path) -> None:
+    """Keep them, because a volume may have survived the loss, with data that is newer than the backup."""
+    for name in _remains(data):
+        create_directory(data / REMAINS, 0o700)
+        (data / name).rename(data / REMAINS / name)
 
 
 def _extract(file: IO[bytes], name: str, root: Path) -> None:

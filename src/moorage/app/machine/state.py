@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import enum
 import fcntl
+import glob
 import os
 import struct
 from collections.abc import Iterator
@@ -41,8 +42,27 @@ def process_in(data: Path, state: State) -> int | None:
 
     The machine itself must not call this, because closing any descriptor of the file releases its locks.
     """
+    return holder_of(data / LOCK, state)
+
+
+def running_machines(data: Path) -> dict[int, Path]:
+    """Return each machine's PID with its lock file. A machine keeps that file open if its directory is deleted."""
+    locks = (data / LOCK, *_deleted_locks(data))
+    return {pid: lock for lock in locks if (pid := holder_of(lock, State.RUNNING)) is not None}
+
+
+def _deleted_locks(data: Path) -> Iterator[Path]:
+    target = f"{data.resolve() / LOCK} (deleted)"
+    for descriptor in map(Path, glob.iglob("/proc/[0-9]*/fd/*")):
+        with contextlib.suppress(OSError):  # the process closed it, or belongs to another user
+            # In a container, the same path names another directory.
+            if os.readlink(descriptor) == target and (descriptor.parents[1] / "root").samefile("/"):
+                yield descriptor
+
+
+def holder_of(lock: Path, state: State) -> int | None:
     try:
-        with (data / LOCK).open("rb") as file:
+        with lock.open("rb") as file:
             found = fcntl.fcntl(file, fcntl.F_GETLK, _FLOCK.pack(fcntl.F_WRLCK, os.SEEK_SET, state, 1, 0))
     except (FileNotFoundError, NotADirectoryError):
         return None

@@ -140,6 +140,8 @@ def _parent_fields(parent: Parent, name: str) -> dict[str, str]:
 def _starter_named(kind: str) -> str:
     if kind.lower() in STARTERS:
         return kind.lower()
+    if kind.lower() == "openldap":
+        return "ldap"
     try:
         found = kind_named(kind).kind.lower()
     except InputError as error:

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
-from moorage.app.status import explanation, state_of, unmet_probes
+from moorage.app.status import WAITING_FOR_KEYSTONE, explanation, state_of, unmet_probes
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, status_of
 
 ROLLING_OUT = ("WaitingForProjection", "WaitingForRollout")
+_ORDINARY_STEPS = {
+    **dict.fromkeys(ROLLING_OUT, "the new settings to take effect"),
+    "WaitingForDeployment": "its new pods to take over",
+    "EndpointNotReady": "its API to respond",
+    WAITING_FOR_KEYSTONE: "Keystone",
+    "Reconciling": "the operator",
+}
+"""Plain words for the reasons of an ordinary rollout. Other reasons are printed, so that users can look them up."""
 
 
 def is_current(obj: JsonObject) -> bool:
@@ -34,5 +42,5 @@ def describe(obj: JsonObject, condition: str) -> str:
     # A ready resource can only lack an informational condition, which has its own cause.
     awaited = conditions.find(conditions.from_wire(list(state.conditions)), condition) if state.ready else None
     reason, message = (awaited.reason, awaited.message) if awaited else explanation(state)
-    cause = message if reason in ROLLING_OUT else f"{reason}: {message}"
-    return f"{state.namespace}/{state.name}: waiting for {condition}: {cause}"
+    awaited_step = _ORDINARY_STEPS.get(reason, f"{condition}: {reason}")
+    return f"{state.namespace}/{state.name}: waiting for {awaited_step}: {message}"

@@ -128,8 +128,10 @@ def command(
 
     snapshot.apache = deployment.oidc_config.directives
     snapshot.gaps += [Gap("not-checked", *note) for note in sorted(deployment.unread)]
-    checks = {id: (verdict.result, verdict.reason) for id, verdict in find_verdicts(snapshot).items()}
-    report = AuditReport(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks)
+    verdicts = find_verdicts(snapshot)
+    needs = {id: verdict.needs for id, verdict in verdicts.items() if verdict.needs}
+    checks = {id: (verdict.result, verdict.reason) for id, verdict in verdicts.items()}
+    report = AuditReport(api.url, find_faults(snapshot), snapshot.gaps, api.requests, checks, needs)
     print_report(report, output)
     if out is not None:
         _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out), deployed_by)

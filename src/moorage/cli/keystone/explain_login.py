@@ -12,7 +12,7 @@ from moorage.app.cluster import Target
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, read_manifests
 from moorage.cli.options import Output, context_option, kubeconfig_option, namespace_option, output_option
-from moorage.cli.output import print_json
+from moorage.cli.output import print_json, print_prose
 from moorage.cli.state import state_option
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
@@ -109,7 +109,7 @@ def command(
     if output is Output.json:
         print_json(result, ascii_only=True)
     else:
-        click.echo(text)
+        print_prose(text, indent="    ")
     raise click.exceptions.Exit(_EXIT_CODES[result["status"]])
 
 

@@ -11,6 +11,8 @@ class CheckVerdict(NamedTuple):
     result: Result
     reason: str
     findings: tuple[Finding, ...] = ()
+    needs: str = ""
+    """The command's option that would decide the check."""
 
 
 def affected(*findings: Finding) -> CheckVerdict:
@@ -21,5 +23,5 @@ def not_affected(reason: str) -> CheckVerdict:
     return CheckVerdict(Result.NOT_AFFECTED, reason)
 
 
-def cannot_tell(reason: str, *findings: Finding) -> CheckVerdict:
-    return CheckVerdict(Result.CANNOT_TELL, reason, findings)
+def cannot_tell(reason: str, *findings: Finding, needs: str = "") -> CheckVerdict:
+    return CheckVerdict(Result.CANNOT_TELL, reason, findings, needs)

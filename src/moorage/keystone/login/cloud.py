@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.directory import is_mapped_id
 from moorage.openstack.identity.errors import IdentityError, NotConnected, ServerFailed, Unreachable
@@ -53,10 +55,10 @@ def _failed_lookup(error: IdentityError) -> NoAnswer:
 
 
 async def read_access(identity: Identity, domain: str, user: str, project: str, outer_groups: Sequence[str]) -> Access:
-    groups = [
-        str(item.get("name")) for item in await first_page(identity, f"/users/{quoted(user)}/groups", "groups", {})
-    ]
-    assignments = await read_assignments(identity, {"user.id": user, "effective": "true"})
+    memberships = await first_page(identity, f"/users/{quoted(user)}/groups", "groups", {})
+    names = {str(item.get("id")): str(item.get("name")) for item in memberships}
+    groups = list(names.values())
+    assignments = await read_assignments(identity, {"user.id": user, "effective": "true"}, names)
     projects = await projects_named(identity, project)
 
     outer = []
@@ -71,9 +73,22 @@ async def projects_named(identity: Identity, name: str) -> tuple[Project, ...]:
     return tuple(Project(str(item.get("id")), bool(item.get("enabled", True))) for item in found)
 
 
-async def read_assignments(identity: Identity, query: dict[str, str]) -> list[Assignment]:
+async def read_assignments(
+    identity: Identity, query: dict[str, str], group_names: Mapping[str, str] | None = None
+) -> list[Assignment]:
     found = await identity.pages("/role_assignments", "role_assignments", query | {"include_names": "true"})
-    return [_assignment(item) if "effective" in query else _declared_assignment(item) for item in found]
+    read = _assignment if "effective" in query else _declared_assignment
+    return [replace(read(item), source=_source(item, group_names or {})) for item in found]
+
+
+def _source(item: JsonObject, group_names: Mapping[str, str]) -> str:
+    """An effective assignment names its group only in a link."""
+    group = text_at(item, "group", "name")
+    if link := re.search(r"/groups/(.+)/users/", text_at(item, "links", "membership")):
+        group = group_names.get(link[1], link[1])
+
+    source = f"through group {group}" if group else "assigned directly"
+    return f"{source}, inherited" if text_at(item, "scope", "OS-INHERIT:inherited_to") else source
 
 
 def _declared_assignment(item: JsonObject) -> Assignment:

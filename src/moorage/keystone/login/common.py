@@ -95,7 +95,7 @@ def counts(assignment: Assignment, project: str, access: Access) -> bool:
 def _describe(assignments: Iterable[Assignment]) -> str:
     roles: dict[str, list[str]] = {}
     for item in assignments:
-        roles.setdefault(item.scope, []).append(item.role)
+        roles.setdefault(f"{item.scope} ({item.source})", []).append(item.role)
     return some((f"{some(names)} on {scope}" for scope, names in roles.items()), "; ")
 
 

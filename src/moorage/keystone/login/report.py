@@ -2,21 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
-from .facts import Facts
+from .facts import Access, Assignment, Facts, KeystoneUser
 from .steps import Explanation, Reason, Status, Step
 
 _INDENT: Final = " " * 19
 
 
 def to_json(facts: Facts, explanation: Explanation) -> JsonObject:
-    return explanation_json(facts.user, facts.backend, facts.project, explanation)
+    access = facts.keystone.access if isinstance(facts.keystone, KeystoneUser) else None
+    sources = role_sources(access.assignments if isinstance(access, Access) else ())
+    return explanation_json(facts.user, facts.backend, facts.project, explanation) | sources
+
+
+def role_sources(assignments: Iterable[Assignment]) -> JsonObject:
+    """List every role, because a step's message has only the first few."""
+    rows = sorted({(item.scope, item.role, item.source) for item in assignments})
+    return {"roleSources": [{"role": role, "scope": scope, "source": source} for scope, role, source in rows]}
 
 
 def explanation_json(user: str, backend: KeystoneIdentityBackend, project: str, explanation: Explanation) -> JsonObject:

@@ -488,8 +488,7 @@ class FederationGroup(Model):
     )
     extra_role_assignments: tuple[ExtraRoleAssignment, ...] | None = field(
         None,
-        doc="Further roles, which may be inherited, domain-specific, or on another domain or the system."
-        " Release 0.5 and earlier ignore them.",
+        doc="Further roles, which may be inherited, domain-specific, or on another domain or the system.",
         max_items=1000,
         list_type="atomic",
     )

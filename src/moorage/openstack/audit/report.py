@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Final
 
@@ -25,6 +25,8 @@ class AuditReport:
     requests: int
     checks: Mapping[str, tuple[Result, str]]
     """The result of each check, with its reason."""
+    needs: Mapping[str, str] = field(default_factory=dict)
+    """The missing option of each check that lacks only that. In text, these checks share one line."""
 
     def reaches(self, severity: str) -> bool:
         """Whether a finding is at least that severe. None reaches `never`."""
@@ -71,7 +73,10 @@ class AuditReport:
 
         yield "CHECKS"
         for id, (result, reason) in self.checks.items():
-            yield f"  {id:17}  {result.replace('-', ' '):12}  {reason}"
+            if id not in self.needs:
+                yield f"  {id:17}  {result.replace('-', ' '):12}  {reason}"
+        if options := dict.fromkeys(self.needs.values()):
+            yield f"  To decide {len(self.needs)} more, add {' and '.join(options)}."
         yield ""
 
         yield "NOT SEEN"

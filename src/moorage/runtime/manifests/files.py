@@ -131,7 +131,7 @@ def _documents(text: str, file: str) -> list[object]:
         return [document for document in load_all(text) if document is not None]
     except Unreadable as error:
         place = f"{file}:{error.line}:{error.column}" if error.line else file
-        raise InputError(place, error.why, "Correct the syntax at that position") from error
+        raise InputError(place, error.why, "Correct the file at that position") from error
 
 
 def _manifests(documents: Iterable[object], file: str, notes: list[Note]) -> Iterator[Manifest]:

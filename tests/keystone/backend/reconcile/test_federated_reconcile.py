@@ -318,6 +318,7 @@ async def test_missing_role_or_project_is_reported_until_it_exists(env: Harness)
     stored = await env.stored()
     assert conditions(stored)["MappingsReady"] == "False/RoleOrProjectNotFound"
     assert "role 'pilot', project 'p' of domain 'nowhere' not found" in condition_message(stored, "MappingsReady")
+    assert "`openstack project create --domain=nowhere p`" in condition_message(stored, "MappingsReady")
     assert env.stub.federated.granted() == {("eng", "member", "")}
     await roll_out(env)
     assert conditions(await env.stored())["FederationObjectsReady"] == "False/WaitingForMappings"

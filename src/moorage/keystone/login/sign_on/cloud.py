@@ -192,4 +192,4 @@ class AccountReader:
 
         scope = f"project {entry['name']} of domain {domain.name}"
         id = await self.identity.access.project(domain.id, entry["name"]) or scope
-        return [Assignment(role, scope, id) for role in roles]
+        return [Assignment(role, scope, id, source="from a mapping rule") for role in roles]

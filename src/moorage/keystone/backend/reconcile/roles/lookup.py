@@ -58,7 +58,7 @@ class NameCache:
 
     async def resolve(
         self, identity: Identity, assignments: Sequence[Assignment], state: BackendState, now: datetime
-    ) -> tuple[Mapping[Assignment, Grant], tuple[str, ...]]:
+    ) -> tuple[Mapping[Assignment, Grant], tuple[Project | str, ...]]:
         """Resolve assignments to IDs, leaving the group empty. Also describe the names that do not exist."""
         roles = await self._roles(identity, {item.role for item in assignments if not item.role_domain}, now)
         projects = await self._projects(identity, {item.project for item in assignments if item.project}, state, now)
@@ -71,7 +71,7 @@ class NameCache:
             role_ids[domain, name] = await identity.access.domain_role(domains[domain], name) if domains[domain] else ""
 
         found: dict[Assignment, Grant] = {}
-        missing: dict[str, None] = {}
+        missing: dict[Project | str, None] = {}
         for item in assignments:
             role = role_ids.get((item.role_domain, item.role))
             scope = SYSTEM if item.system else Scope("domain", domains[item.domain], item.inherited)
@@ -81,7 +81,7 @@ class NameCache:
             if not role:
                 missing[f"role {item.role!r}" + (f" of domain {item.role_domain!r}" if item.role_domain else "")] = None
             if not scope.id:
-                missing[str(item.project or f"domain {item.domain or state.domain_name!r}")] = None
+                missing[item.project or f"domain {item.domain or state.domain_name!r}"] = None
             if role and scope.id:
                 found[item] = Grant("", role, scope)
         return found, tuple(missing)

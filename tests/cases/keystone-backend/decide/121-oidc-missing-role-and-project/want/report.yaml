@@ -10,7 +10,7 @@ conditions:
 - type: MappingsReady
   status: 'False'
   reason: RoleOrProjectNotFound
-  message: role 'pilot', project 'nowhere' of domain 'corp' not found
+  message: role 'pilot', project 'nowhere' of domain 'corp' not found. Correct the name, or create it
 - type: ConfigProjected
   status: 'True'
   reason: ConfigProjected
@@ -18,7 +18,7 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'MappingsReady: RoleOrProjectNotFound: role ''pilot'', project ''nowhere'' of domain ''corp'' not found'
+  message: 'MappingsReady: RoleOrProjectNotFound: role ''pilot'', project ''nowhere'' of domain ''corp'' not found. Correct the name, or create it'
 status:
   metadata: null
   serviceProvider: null
@@ -82,4 +82,4 @@ status:
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
 events:
-- 'Warning RoleOrProjectNotFound: role ''pilot'', project ''nowhere'' of domain ''corp'' not found'
+- 'Warning RoleOrProjectNotFound: role ''pilot'', project ''nowhere'' of domain ''corp'' not found. Correct the name, or create it'

@@ -10,7 +10,7 @@ conditions:
 - type: MappingsReady
   status: 'False'
   reason: RoleOrProjectNotFound
-  message: role 'pilot' not found
+  message: role 'pilot' not found. Correct the name, or create it
 - type: ConfigProjected
   status: 'True'
   reason: ConfigProjected
@@ -18,7 +18,7 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'MappingsReady: RoleOrProjectNotFound: role ''pilot'' not found'
+  message: 'MappingsReady: RoleOrProjectNotFound: role ''pilot'' not found. Correct the name, or create it'
 status:
   metadata: null
   serviceProvider: null
@@ -33,4 +33,4 @@ status:
       id: group-eng
       grants: []
 events:
-- 'Warning RoleOrProjectNotFound: role ''pilot'' not found'
+- 'Warning RoleOrProjectNotFound: role ''pilot'' not found. Correct the name, or create it'

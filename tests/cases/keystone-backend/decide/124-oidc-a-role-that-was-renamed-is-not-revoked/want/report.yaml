@@ -10,7 +10,8 @@ conditions:
 - type: MappingsReady
   status: 'False'
   reason: RoleOrProjectNotFound
-  message: 'role ''pilot'' not found. Any earlier access remains until you correct or remove its entry: role ''pilot'' of group ''eng'' on the domain'
+  message: 'role ''pilot'' not found. Correct the name, or create it. Any earlier access remains until you correct or remove its entry: role ''pilot'' of
+    group ''eng'' on the domain'
 - type: ConfigProjected
   status: 'True'
   reason: ConfigProjected
@@ -18,8 +19,8 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'MappingsReady: RoleOrProjectNotFound: role ''pilot'' not found. Any earlier access remains until you correct or remove its entry: role ''pilot''
-    of group ''eng'' on the domain'
+  message: 'MappingsReady: RoleOrProjectNotFound: role ''pilot'' not found. Correct the name, or create it. Any earlier access remains until you correct
+    or remove its entry: role ''pilot'' of group ''eng'' on the domain'
 status:
   metadata: null
   serviceProvider: null
@@ -78,5 +79,5 @@ status:
     idSources:
     - '{HTTP_OIDC_PREFERRED_USERNAME}'
 events:
-- 'Warning RoleOrProjectNotFound: role ''pilot'' not found. Any earlier access remains until you correct or remove its entry: role ''pilot'' of group ''eng''
-  on the domain'
+- 'Warning RoleOrProjectNotFound: role ''pilot'' not found. Correct the name, or create it. Any earlier access remains until you correct or remove its entry:
+  role ''pilot'' of group ''eng'' on the domain'
