@@ -277,10 +277,14 @@ async def test_copy_outlives_its_tokens(glance, cloud, alice, tmp_path):
 
 
 async def assert_copied(glance, image, owner):
-    admin = owner.cloud.admin_token
-    assert (await glance.after_import(image, admin))["stores"] == "local,objects"
-    assert (await glance.call("DELETE", image.replace("images", "stores/local"), admin)).status_code == 204
-    assert await glance.holds(image, login(owner), PART)
+    cloud = owner.cloud
+    copied = await glance.after_import(image, cloud.admin_token)
+    assert copied["stores"] == "local,objects"
+
+    [endpoint] = cloud.call("GET", f"/endpoints?service_id={cloud.services['object-store']}")["endpoints"]
+    url = f"{endpoint['url'] % {'project_id': owner.project_id}}/glance_{copied['id']}/{copied['id']}"
+    response = await to_thread(requests.get, url, headers={"X-Auth-Token": login(owner)})
+    assert hashlib.sha256(response.content).digest() == hashlib.sha256(PART).digest()
 
 
 async def test_scheduled_copy_follows_the_guide(glance, service, cloud, alice, tmp_path):

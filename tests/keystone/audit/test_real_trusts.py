@@ -58,7 +58,8 @@ def redelegated(owner, trustee, *, impersonation):
 
 
 def test_guide_ends_all_trusts(cloud, release, tmp_path):
-    owner, trustee = cloud.user("member"), cloud.user()
+    owner = cloud.user("member")
+    trustee = cloud.user("member", project_id=owner.project_id)
     trusts = [
         owner.trust(trustee),
         owner.trust(trustee, project_id=None, roles=[]),
