@@ -62,12 +62,12 @@ def test_guide_ends_all_trusts(cloud, release, tmp_path):
     trustee = cloud.user("member", project_id=owner.project_id)
     trusts = [
         owner.trust(trustee),
-        owner.trust(trustee, project_id=None, roles=[]),
         *redelegated(owner, trustee, impersonation=True),
         *redelegated(owner, trustee, impersonation=False),
     ]
     trust_token(trustee, owner.trust(trustee, remaining_uses=1))
     tokens = [trust_token(trustee, trust) for trust in trusts]
+    trusts.append(owner.trust(trustee, project_id=None, roles=[]))  # Keystone issues no token for this one
 
     own_key = ec2_key(owner, owner.token)
     key = key_under_trust(release, owner, trustee, trusts[0])
