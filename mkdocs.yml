@@ -27,43 +27,50 @@ validation:
 not_in_nav: /adr/0*.md
 nav:  # tools/mkdocs_hooks.py adds the section Examples
   - Overview: index.md
-  - Get started:
+  - Start here:
+      - concepts.md
       - guides/install.md
       - guides/tutorial.md
+      - guides/choose.md
       - guides/one-machine.md
-      - concepts.md
-      - guides/demo.md
+      - guides/keystone.md
+      - guides/ldap.md
+      - guides/oidc.md
+      - guides/roles.md
+      - guides/not-ready.md
+      - guides/backup.md
+      - guides/cinder.md
       - guides/kubernetes.md
-      - guides/everyday-commands.md
-      - supported.md
+      - guides/existing-cloud.md
+      - guides/kolla-ansible.md
+      - delegation/quick-start.md
+  - supported.md
   - Existing clouds:
       - guides/audit.md
-      - guides/kolla-ansible.md
-      - guides/existing-cloud.md
       - guides/existing-federation.md
+      - guides/existing-cloud-automation.md
+      - guides/kolla-ansible-maintenance.md
       - guides/export.md
       - guides/import-keystone.md
       - guides/keystone-existing-database.md
       - guides/switch-operators.md
   - Keystone:
-      - guides/keystone.md
-      - guides/ldap.md
       - guides/active-directory.md
-      - guides/oidc.md
       - guides/saml.md
       - guides/horizon.md
       - guides/keystone-maintenance.md
+      - guides/ldap-maintenance.md
+      - guides/oidc-maintenance.md
       - guides/cannot-log-in.md
       - guides/offboard.md
   - Cinder:
-      - guides/cinder.md
-      - guides/cinder-rbd.md
       - guides/cinder-nfs.md
       - guides/cinder-backups.md
       - guides/cinder-neighbours.md
       - guides/cinder-existing-database.md
       - guides/cinder-maintenance.md
       - guides/cinder-upgrade.md
+      - guides/cinder-restore.md
       - guides/cinder-troubleshooting.md
   - Pocket-ID:
       - guides/pocketid-client.md
@@ -72,8 +79,6 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/pocketid-adopt.md
       - guides/pocketid-keystone.md
   - Service delegation:
-      - Try:
-          - delegation/quick-start.md
       - Deploy:
           - delegation/deployment.md
           - delegation/helm.md
@@ -97,15 +102,18 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/rotate-secrets.md
           - delegation/breach.md
   - Operate:
-      - guides/not-ready.md
+      - guides/everyday-commands.md
+      - guides/demo.md
       - guides/operations.md
-      - guides/backup.md
+      - guides/backup-kubernetes.md
       - guides/upgrade.md
       - guides/gitops.md
       - guides/target-clusters.md
   - Reference:
       - reference/commands.md
       - reference/reasons.md
+      - reference/troubleshooting.md
+      - reference/installation.md
       - reference/helm-values.md
       - Resources:
           - reference/keystone.md
@@ -130,19 +138,23 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/other-operators.md
           - reference/manifests.md
       - Systems:
+          - reference/keystone-operations.md
           - reference/ldap.md
           - reference/providers.md
           - reference/when-access-ends.md
+          - reference/cinder-setup.md
           - reference/cinder-operations.md
           - reference/cinder-patches.md
           - reference/cinder-status.md
           - reference/pocketid.md
+          - reference/existing-cloud.md
           - reference/audit.md
           - reference/state.md
           - reference/offboard.md
           - reference/export.md
           - reference/switch-operators.md
       - Delegation:
+          - reference/delegation-terms.md
           - delegation/security.md
           - delegation/api.md
           - delegation/compatibility.md
@@ -154,14 +166,17 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/provider-probes.md
           - reference/metrics.md
           - reference/alerts.md
+          - reference/kubernetes.md
+          - reference/machine-operations.md
           - reference/one-machine.md
           - reference/node-events.md
   - Project:
+      - changelog.md
+      - security.md
+      - benchmarks.md
+  - For contributors:
+      - contributing.md
       - architecture.md
       - adr/README.md
-      - benchmarks.md
       - tempest.md
-      - security.md
-      - changelog.md
-      - contributing.md
       - releasing.md
