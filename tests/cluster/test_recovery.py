@@ -9,7 +9,7 @@ from tests.cluster.mariadb_keystone import documents
 from tests.docs.commands import blocks
 from tests.real.mariadb import mariadb
 
-BACKUP = "docs/guides/backup.md"
+BACKUP = "docs/guides/backup-kubernetes.md"
 KEYSTONE = "keystone/keystone"
 BACKEND = "keystoneidentitybackend/planetexpress"
 API_PODS = "app.kubernetes.io/name=keystone,app.kubernetes.io/component=api"

@@ -18,6 +18,7 @@ PAGES = (
 )
 FEDERATED = (
     "docs/guides/oidc.md",
+    "docs/guides/oidc-maintenance.md",
     "examples/keystone-oidc/README.md",
     "docs/guides/cannot-log-in.md",
     "docs/guides/saml.md",
@@ -39,7 +40,6 @@ DEPLOYED = ("docs/guides/pocketid-instance.md", "examples/pocketid-deployed/READ
 CINDER = (
     "examples/cinder/README.md",
     "docs/guides/cinder.md",
-    "docs/guides/cinder-rbd.md",
     "docs/guides/cinder-nfs.md",
     "docs/guides/cinder-backups.md",
     "docs/guides/cinder-troubleshooting.md",
@@ -48,11 +48,21 @@ CINDER = (
 """Pages that need a Ceph cluster, in this order: each continues from the one before."""
 KUBERNETES = "docs/guides/kubernetes.md"
 """The page whose commands tests/cluster runs."""
-FIRST_PAGES = ("README.md", *(f"docs/guides/{name}.md" for name in ("tutorial", "one-machine", "keystone", "ldap")))
+ONE_MACHINE_PATH = tuple(
+    f"docs/guides/{name}.md"
+    for name in ("tutorial", "one-machine", "keystone", "ldap", "oidc", "roles", "not-ready", "backup")
+)
+"""Pages that build up one cloud, which test_path.py runs in this order."""
+FIRST_PAGES = (
+    "docs/guides/install.md",
+    "README.md",
+    *(f"docs/guides/{name}.md" for name in ("tutorial", "one-machine", "keystone", "ldap-maintenance")),
+)
 """A new user's pages, which tests/installed runs in this order."""
 PROGRAMS = ("moorage", "kubectl", "make", "export", "KEEP=1")
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _FILE_NAME = re.compile(r"# ([\w-]+\.yaml)\n")
+_ELLIPSIS_OR_AGE = re.compile(r"\.\.\.| \d+s ")
 
 
 def commands(page: str, heading: str = "") -> list[str]:
@@ -81,6 +91,16 @@ def steps(page: str) -> Iterator[tuple[str, str]]:
     for (language, block), (following, output) in pairwise([*fences(page), ("", "")]):
         if language == "bash":
             yield block, output if following == "text" else ""
+
+
+def missing_lines(shown: str, output: str) -> list[str]:
+    """The lines that a page shows and the output lacks. Spacing and ages may differ, and `...` matches anything."""
+    output = re.sub(" +", " ", output)
+
+    def pattern(line: str) -> str:
+        return ".*".join(re.escape(" ".join(part.split())) for part in _ELLIPSIS_OR_AGE.split(line))
+
+    return [line for line in shown.splitlines() if not re.search(pattern(line), output)]
 
 
 def _block_commands(language: str, block: str) -> list[str]:

@@ -16,6 +16,7 @@ from tests.docs.commands import (
     FEDERATED,
     FIRST_PAGES,
     KUBERNETES,
+    ONE_MACHINE_PATH,
     PAGES,
     POCKETID,
     POCKETID_KEYSTONE,
@@ -30,6 +31,8 @@ from tests.real.glance import environment
 from moorage.core.meta import JsonObject
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+NEED_OTHER_SERVERS = {*FEDERATED, *POCKETID, *POCKETID_KEYSTONE, *DEPLOYED, *CINDER, *FIRST_PAGES, KUBERNETES}
 
 
 @pytest.fixture(scope="module")
@@ -63,13 +66,24 @@ async def _ensure_attached(reader: Reader) -> None:
         await api.ready(example.BACKEND)
 
 
-@pytest.mark.parametrize(
-    "page",
-    sorted({*PAGES} - {*FEDERATED, *POCKETID, *POCKETID_KEYSTONE, *DEPLOYED, *CINDER, *FIRST_PAGES, KUBERNETES}),
-)
+@pytest.mark.parametrize("page", sorted({*PAGES} - {*ONE_MACHINE_PATH} - NEED_OTHER_SERVERS))
 async def test_page_commands_succeed(page: str, reader: Reader) -> None:
     written = commands(page)
     if written:
         await _ensure_attached(reader)
     for command in written:
         await reader.run(command)
+
+
+async def test_path_commands_that_need_no_other_server(reader: Reader) -> None:
+    """test_path.py follows these pages in full, but is too slow for every change."""
+    inspections = ("moorage status", "moorage tree", "moorage get")
+    written = [
+        *(command for command in commands("docs/guides/not-ready.md") if command.startswith(inspections)),
+        *commands("docs/guides/backup.md", "1. Back up"),
+        *commands("docs/reference/machine-operations.md", "Restore into another directory"),
+    ]
+
+    await _ensure_attached(reader)
+    for command in written:
+        await reader.run(command.replace(" corp ", " planetexpress "))

@@ -26,7 +26,7 @@ from moorage.kube import resources
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 OIDC, SAML = "docs/guides/oidc.md", "docs/guides/saml.md"
-DETACHED_BY_PAGE = {OIDC: ACME, SAML: CORP}
+DETACHED_BY_PAGE = {"docs/guides/oidc-maintenance.md": ACME, SAML: CORP}
 """Pages that finish by detaching a backend, and that backend."""
 
 
@@ -84,12 +84,21 @@ async def test_page_commands_succeed(page: str, running: FederatedMachine, reade
     """Users can also sign in wherever the page says so."""
     reader.environment = {**reader.environment, "TOKEN": running.idp.token(ACME, "alice", "cli")}
     async with client(running) as on:
-        for command in commands(page):
+        for command in _commands(page):
             await reader.run(command)
             await _manual_steps(command, running, on)
         if page in DETACHED_BY_PAGE:
             await on.gone(BACKEND, DETACHED_BY_PAGE[page])
             assert await on.domain(DETACHED_BY_PAGE[page]) is None
+
+
+def _commands(page: str) -> list[str]:
+    """The other steps of the OIDC guide build on earlier pages, so test_path.py runs them."""
+    if page != OIDC:
+        return commands(page)
+
+    attach = [*commands(page, "2. Write the backend"), *commands(page, "3. Apply and wait")]
+    return [command.replace("~/cloud", "sso") for command in attach]
 
 
 async def _manual_steps(command: str, running: FederatedMachine, on: Cloud) -> None:

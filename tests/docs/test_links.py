@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
+from itertools import pairwise
 
 import pytest
+import yaml
 from tests.docs.commands import ROOT
 
 PAGES = sorted(
@@ -16,6 +18,10 @@ PAGES = sorted(
         ROOT / "tests/README.md",
     )
 )
+DOCS = ROOT / "docs"
+REDIRECTS = yaml.safe_load((ROOT / "tools/redirects.yaml").read_text())
+RELEASED_LINKS = (ROOT / "tests/docs/released_links.txt").read_text().split()
+"""The addresses in the messages, alerts and chart notes of every release."""
 _LINK = re.compile(r"\]\(([^)\s]+)\)")
 _CODE = re.compile(r"^```.*?^```$|`[^`\n]*`", re.MULTILINE | re.DOTALL)
 _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
@@ -41,3 +47,35 @@ def test_links_resolve(page: str) -> None:
         if not destination.exists() or (anchor and not line and anchor not in _anchors(destination.read_text())):
             broken.append(target)
     assert broken == []
+
+
+def _exists(address: str) -> bool:
+    name, _, anchor = address.partition("#")
+    page = DOCS / name
+    return page.exists() and (not anchor or anchor in _anchors(page.read_text()))
+
+
+def test_redirects_lead_from_former_to_current_addresses() -> None:
+    assert [former for former in REDIRECTS if _exists(former)] == []
+    assert [current for current in REDIRECTS.values() if not _exists(current)] == []
+
+
+def test_links_in_messages_resolve() -> None:
+    patterns = ("src/**/*.py", "packages/*/src/**/*.py", "deploy/**/*.yaml", "deploy/**/*.txt")
+    texts = [path.read_text() for pattern in patterns for path in ROOT.glob(pattern)]
+    links = {link for text in texts for link in re.findall(r"\bdocs/([\w/-]+\.md(?:#[\w-]+)?)", text)}
+
+    assert "guides/not-ready.md" in links
+    assert [link for link in links if not _exists(link)] == []
+
+
+def test_links_that_releases_printed_resolve() -> None:
+    assert [link for link in RELEASED_LINKS if not _exists(REDIRECTS.get(link, link))] == []
+
+
+def test_each_page_of_the_path_leads_to_the_next() -> None:
+    path = yaml.safe_load((ROOT / "mkdocs.yml").read_text())["nav"][1]["Start here"]
+
+    for page, following in pairwise(DOCS / name for name in path):
+        [target] = _LINK.findall(page.read_text().splitlines()[-1])
+        assert (page.parent / target).resolve() == following.resolve()

@@ -40,6 +40,6 @@ async def test_deleting_a_secret_is_not_said_to_end_logins(tmp_path):
         assert await env.served_files() == served
         assert [provider["enabled"] for provider in env.cloud.federated.providers.values()] == [True]
 
-    page = " ".join((ROOT / "docs/guides/not-ready.md").read_text().split())
+    page = " ".join((ROOT / "docs/reference/troubleshooting.md").read_text().split())
     assert "keeps working if its Secret is missing" in page
     assert "To end its logins, delete the backend" in page

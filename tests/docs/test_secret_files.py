@@ -10,9 +10,9 @@ PROGRAMS = ("moorage", "kubectl", "jq", "mariadb", "mariadb-dump")
 MASTER_KEY = "delegation-files/master.key"
 WRITERS = [
     ("delegation/helm.md", MASTER_KEY),
-    ("guides/existing-cloud.md", "keystone.corp.conf"),
+    ("guides/existing-cloud-automation.md", "keystone.corp.conf"),
     ("guides/keystone-existing-database.md", "keystone.sql"),
-    ("guides/backup.md", "openstack.json"),
+    ("guides/backup-kubernetes.md", "openstack.json"),
 ]
 
 

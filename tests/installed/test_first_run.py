@@ -4,7 +4,7 @@ import re
 import sys
 
 import pytest
-from tests.docs.commands import FIRST_PAGES, steps
+from tests.docs.commands import FIRST_PAGES, missing_lines, steps
 from tests.docs.reader import fill_in_directory
 from tests.real.directory import slapd
 from tests.real.ordinary_user import ordinary_user
@@ -23,7 +23,6 @@ clusters: [{name: mine, cluster: {server: https://127.0.0.1:1}}]
 users: [{name: mine, user: {token: mine}}]""",
 }
 SHOWS_A_FAULT = re.compile("DANGEROUS|cannot log in|error:|ChangeHeldBack")
-ELLIPSIS_OR_AGE = re.compile(r"\.\.\.| \d+s ")
 
 
 @pytest.fixture(params=["system", pytest.param("3.14", marks=pytest.mark.acceptance)])
@@ -66,9 +65,7 @@ def read(user, page, port):
         script = block.replace("5000", str(port))
         output = user.run(script, status=1 if SHOWS_A_FAULT.search(shown) else 0)
 
-        for line in shown.splitlines():
-            pattern = ".*".join(re.escape(" ".join(part.split())) for part in ELLIPSIS_OR_AGE.split(line))
-            assert re.search(pattern, re.sub(" +", " ", output)), f"{page}: {line}\n{output}"
+        assert missing_lines(shown.replace("keystone=5000", f"keystone={port}"), output) == [], f"{page}\n{output}"
         yield block, output
 
 

@@ -7,6 +7,7 @@ import yaml
 from tests.kolla.harness import follow, log_in, page_after_login, reconfigure, run, scripts, write
 
 GUIDE = "docs/guides/kolla-ansible.md"
+MAINTENANCE = "docs/guides/kolla-ansible-maintenance.md"
 TEMPLATE_GROUP = "{{ 7*7 }}"
 VALUES = {
     "ldap.example.org": "ldap.test",
@@ -32,8 +33,7 @@ def logins():
 
 
 def commands(heading):
-    [block] = scripts(GUIDE, heading, VALUES)
-    return block.splitlines()
+    return [block.strip() for block in scripts(GUIDE, heading, VALUES)]
 
 
 def edit(path, change):
@@ -125,7 +125,7 @@ def test_removed_groups_stay_out_after_another_reconfigure(logins):
 
 def test_removed_backends_admit_nobody(logins):
     run("rm cloud/ldap-partners.yaml cloud/oidc-campus.yaml")
-    follow(GUIDE, "Remove a backend", VALUES)
+    follow(MAINTENANCE, "Remove a backend", VALUES)
 
     assert (log_in(*ENGINEER).status, log_in(*TEACHER).user_id) == (401, None)
     assert_unchanged(logins, STAFF, EMPLOYEE)
@@ -135,6 +135,6 @@ def test_removed_backends_admit_nobody(logins):
 
 def test_way_back(logins):
     run("cp globals.before /etc/kolla/globals.yml; rm cloud/acme.*")
-    follow(GUIDE, "Go back")
+    follow(MAINTENANCE, "Go back")
 
     assert_unchanged(logins, STAFF, EMPLOYEE, CONTRACTOR)

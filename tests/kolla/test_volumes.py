@@ -12,7 +12,7 @@ from tests.docs.commands import blocks
 from tests.export.manifests import TEMPLATE_TEXT, ceph_key, nfs, rbd, read_options
 from tests.kolla.harness import follow, reconfigure, run, scripts, wait_for_api, write
 
-GUIDE = "docs/guides/kolla-ansible.md"
+GUIDE = "docs/guides/kolla-ansible-maintenance.md"
 GRANTS = "docs/delegation/kolla-ansible.md"
 VALUES = {
     "ceph.example.org": "10.77.0.5",

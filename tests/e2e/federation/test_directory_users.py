@@ -1,4 +1,4 @@
-"""The recipe in docs/guides/ldap.md that gives one person the same user through a password and single sign-on."""
+"""The recipe in docs/guides/ldap-maintenance.md that gives a person one user for a password and single sign-on."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from moorage.core.meta import JsonObject
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
 
-GUIDE = Path(__file__).parents[3] / "docs/guides/ldap.md"
+GUIDE = Path(__file__).parents[3] / "docs/guides/ldap-maintenance.md"
 LDAP = example.BACKEND
 DISABLED_FLAG = {
     "user_enabled_attribute": "employeeType",
@@ -46,7 +46,7 @@ def machine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FederatedMachi
 
 async def _deploy(running: FederatedMachine) -> None:
     directory = [item for item in example.manifests(running.up.directory) if item["metadata"]["name"].startswith(LDAP)]
-    example.of_kind(directory, BACKEND.kind)["spec"] |= recipe("Give groups their roles")
+    example.of_kind(directory, BACKEND.kind)["spec"] |= recipe("Assign roles outside the domain's projects")
     example.of_kind(directory, BACKEND.kind)["spec"]["extraOptions"] = DISABLED_FLAG
 
     provider = running.documents(ACME)

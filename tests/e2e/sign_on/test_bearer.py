@@ -19,7 +19,7 @@ from tests.real.providers.simplesamlphp import simplesamlphp
 from moorage.app.keystone.device_login import DeviceOptions, device_entry
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
-GUIDE = Path(__file__).parents[3] / "docs/guides/oidc.md"
+GUIDE = Path(__file__).parents[3] / "docs/guides/oidc-maintenance.md"
 ANN = {"preferred_username": "ann", "groups": ["eng"]}
 UID = "urn:oid:0.9.2342.19200300.100.1.1"
 ALIASES = {"username": UID, "subject": "urn:oid:2.5.4.3", "groups": "urn:oid:1.3.6.1.4.1.5923.1.5.1.1"}

@@ -1,0 +1,83 @@
+"""Follow pages in an empty home directory, and compare each command's output with what the page shows.
+
+A YAML block that starts with `# In FILE` is merged into the last resource of that file.
+"""
+
+import re
+import subprocess
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from itertools import pairwise
+from pathlib import Path
+
+import yaml
+from tests.docs.commands import fences, missing_lines
+from tests.e2e.sign_on.cloud import run_with_link
+from tests.real import glance
+from tests.real.wheels import user_environment
+
+from moorage.apiserver.patch import merge_patch
+from moorage.node.images.store import default_cache
+
+EXIT_STATUSES = {r"^error:|cannot log in \(|ConfigurationIgnored": 1, "CUTS ACCESS": 4}
+"""For a command whose output on the page has this pattern. Every other command must succeed."""
+
+
+@dataclass
+class Newcomer:
+    home: Path
+    addresses: dict[str, str] = field(default_factory=dict)
+    """The test's server for each example address, in commands, edits and output."""
+    answers: dict[str, str] = field(default_factory=dict)
+    """For each command that would prompt, the options that answer it."""
+    exports: list[str] = field(default_factory=list)
+    browsers: dict[str, Callable[[str], str]] = field(default_factory=dict)
+    """For each command that prints a link, a function that opens it and returns the page to paste."""
+
+    def follow(self, page, language="bash"):
+        """Yield each block after it has run, so that the caller can do the page's manual steps."""
+        for (kind, block), (following, text) in pairwise([*fences(page), ("", "")]):
+            if kind == "yaml" and (name := re.match(r"# In (?:~/)?(\S+)\n", block)):
+                self._edit(self.home / name[1], block)
+            elif kind == language:
+                self.run(block, shown=text if following == "text" else "")
+                yield block
+
+    def run(self, script, shown=""):
+        status, output = self._paste(script)
+        print(f"$ {script}\n{output}")
+
+        expected = next((code for pattern, code in EXIT_STATUSES.items() if re.search(pattern, shown, re.M)), 0)
+        assert status == expected, f"{script}\n{output}"
+        assert missing_lines(self._localized(shown), output) == [], f"{script}\n{output}"
+        return output
+
+    def _paste(self, script):
+        script = self._localized(script)
+        for command, options in self.answers.items():
+            script = script.replace(command, f"{command} {options}")
+
+        environment = {name: value for name, value in user_environment().items() if not name.startswith("XDG_")}
+        environment |= {"HOME": str(self.home), "MOORAGE_CACHE": str(default_cache().parent)}
+        environment["PATH"] = f"{Path(sys.executable).parent}:{glance.environment()}/bin:{environment['PATH']}"
+
+        argv = ["bash", "-euo", "pipefail", "-c", "\n".join([*self.exports, script])]
+        options = {"cwd": self.home, "env": environment}
+        if browser := next((browser for text, browser in self.browsers.items() if text in script), None):
+            done = run_with_link(argv, browser, **options)
+        else:
+            done = subprocess.run(argv, input="", capture_output=True, text=True, check=False, **options)
+
+        self.exports += [line for line in script.splitlines() if line.startswith("export ")]
+        return done.returncode, done.stderr + done.stdout
+
+    def _edit(self, file, block):
+        *others, last = yaml.safe_load_all(file.read_text())
+        edited = merge_patch(last, yaml.safe_load(self._localized(block)))
+        file.write_text(yaml.safe_dump_all([*others, edited]))
+
+    def _localized(self, text):
+        for example, real in (self.addresses | {"/home/you": str(self.home)}).items():
+            text = text.replace(example, real)
+        return text
