@@ -20,7 +20,7 @@ from tests.real.wheels import user_environment
 from moorage.apiserver.patch import merge_patch
 from moorage.node.images.store import default_cache
 
-EXIT_STATUSES = {r"^error:|cannot log in \(|ConfigurationIgnored": 1, "CUTS ACCESS": 4}
+EXIT_STATUSES = {r"^error:|^next: check|cannot log in \(": 1, "CUTS ACCESS": 4}
 """For a command whose output on the page has this pattern. Every other command must succeed."""
 
 

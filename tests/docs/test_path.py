@@ -108,7 +108,6 @@ def test_directory_on_an_existing_cloud(reader, tmp_path):
         auth |= {"user_domain_name": "Default", "project_domain_name": "Default"}
         (reader.home / "clouds.yaml").write_text(json.dumps({"clouds": {"production": {"auth": auth}}}))
         shutil.copytree(cloud.folder / "etc", reader.home / "etc-keystone")
-        reader.addresses["http://cloud.example.org:5000"] = cloud.url.removesuffix("/v3")
         reader.run("openstack --os-cloud production project create demo")
 
         for block in reader.follow("docs/guides/existing-cloud.md", "shell"):

@@ -65,7 +65,7 @@ def read(user, page, port):
         script = block.replace("5000", str(port))
         output = user.run(script, status=1 if SHOWS_A_FAULT.search(shown) else 0)
 
-        assert missing_lines(shown.replace("keystone=5000", f"keystone={port}"), output) == [], f"{page}\n{output}"
+        assert missing_lines(shown.replace("127.0.0.1:5000", f"127.0.0.1:{port}"), output) == [], f"{page}\n{output}"
         yield block, output
 
 
