@@ -10,6 +10,8 @@ KUBERNETES_ONLY = {
     f"docs/guides/{name}.md"
     for name in ("kubernetes", "backup-kubernetes", "gitops", "target-clusters", "switch-operators")
 }
+KUBERNETES_SECTION = "\n## On Kubernetes\n"
+"""The last section of a page that covers both modes."""
 MENTIONS = (
     "`kubectl get secret keystone-etc -o yaml`",  # import-keystone.md: the cluster of another installer
 )
@@ -19,6 +21,6 @@ _COMMAND = re.compile(r"(?:^\s*|[`(|;&] ?)kubectl +[-a-z].*", re.MULTILINE)
 def test_one_machine_guides_have_no_kubectl_command() -> None:
     found = []
     for page in sorted({*PAGES} - KUBERNETES_ONLY):
-        text = (ROOT / page).read_text()
+        text = (ROOT / page).read_text().partition(KUBERNETES_SECTION)[0]
         found += [f"{page}: {command}" for command in _COMMAND.findall(text) if not command.startswith(MENTIONS)]
     assert found == []
