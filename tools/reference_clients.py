@@ -13,7 +13,7 @@ PACKAGES = Path(__file__).parents[1] / "packages"
 AGENT = PACKAGES / "moorage-agent/moorage_agent.py"
 PLUGIN = PACKAGES / "moorage-auth/pyproject.toml"
 INTRODUCTION = """\
-The `openstack` commands need [`moorage-auth[cli]`](../guides/install.md#install-moorage-auth), and take the usual output options.
+The `openstack` commands need [`moorage-auth[cli]`](installation.md#install-moorage-auth), and take the usual output options.
 `NAME@DOMAIN` selects among users or projects of the same name. Filters also find a deleted user or project that still has grants.
 """
 
