@@ -18,7 +18,8 @@ from moorage.cli.output import print_note
 def command(archive: Path, data: str) -> None:
     """Restore a backup of one-machine mode.
 
-    The whole archive is verified before anything is written. The data directory must be new or empty.
+    The whole archive is verified before anything is written. The data directory must be new or empty. What a machine
+    left there after losing its directory is moved to the folder before-restore.
 
     Example:  moorage restore moorage.tar.gz --data /var/lib/moorage
     """
