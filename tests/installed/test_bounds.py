@@ -16,6 +16,7 @@ import importlib, pkgutil, sys
 package = importlib.import_module(sys.argv[1])
 for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
     skipped = (".__main__", ".scripts.", ".heat.", "moorage_auth.horizon.", ".octavia_wsgi", ".magnum_filter")
+    skipped += (".glance_imports",)  # imports Glance
     if not any(part in module.name for part in skipped):
         importlib.import_module(module.name)
 """

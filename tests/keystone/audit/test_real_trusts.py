@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from tests.delegation.releases.hosts import RELEASES
 from tests.docs.commands import blocks
-from tests.keystone.audit.running import PROJECT, environment, findings, login, report
+from tests.keystone.audit.running import PROJECT, SYSTEM, environment, findings, gaps, login, report
 from tests.keystone.offboarding.logins import ec2_key, is_valid, logs_in, password, s3_works, trust_scope
 from tests.real import glance
 from tests.real.delegation.cloud import running_cloud
@@ -78,7 +78,7 @@ def test_guide_ends_all_trusts(cloud, release, tmp_path):
         policy.write((files("moorage.delegation.policy") / "keystone-no-trusts.yaml").read_text())
     assert s3_works(cloud, key)
 
-    admin = login(cloud.server, "admin", PROJECT)
+    admin = login(cloud.server, "admin", SYSTEM)
     env = environment(tmp_path, admin)
     env["PATH"] = f"{Path(sys.executable).parent}:{glance.environment()}/bin:{env['PATH']}"
     assert not any(id.startswith("trust-") for id, _ in findings(report(tmp_path, admin)))
@@ -100,5 +100,5 @@ def test_guide_ends_all_trusts(cloud, release, tmp_path):
     id, _ = cloud.user("admin").application_credential()
     hidden = {"OS_AUTH_URL": cloud.url, "OS_AUTH_TYPE": "v3applicationcredential"}
     hidden |= {"OS_APPLICATION_CREDENTIAL_ID": id, "OS_APPLICATION_CREDENTIAL_SECRET": PASSWORD}
-    gaps = report(tmp_path, hidden, "--no-trusts")["notSeen"]
-    assert ("forbidden", "EC2 credentials of trusts") in {(gap["id"], gap["object"]) for gap in gaps}
+    for variables in (hidden, login(cloud.server, "admin", PROJECT)):
+        assert ("forbidden", "EC2 credentials of trusts") in gaps(report(tmp_path, variables, "--no-trusts"))

@@ -351,6 +351,9 @@ class _Reader:
             self.snapshot.gaps.append(Gap(if_hidden, what, "Keystone may hide them from an application credential"))
             return []
 
+        if not self._api.access.system_scoped:
+            why = "Keystone may list those of other users only for a system-scoped credential"
+            self.snapshot.gaps.append(Gap(if_hidden, what, why))
         return list(self._collection(what, "/credentials", "credentials", {"type": "ec2"}).items.values())
 
     def _add_credentials(self, user_id: str, kind: str, items: Sequence[JsonObject]) -> None:
