@@ -7,6 +7,7 @@ import os
 import shlex
 import shutil
 import signal
+import subprocess
 import sys
 import threading
 from asyncio import to_thread
@@ -291,7 +292,7 @@ async def test_scheduled_copy_follows_the_guide(glance, service, cloud, alice, t
     image = await glance.create(login(alice))
     assert (await glance.upload(image, login(alice), PART, store="local")).status_code == 204
     client = real_glance.OpenStackClient.install(tmp_path / "job")
-    registration, grant, copy = commands(GUIDE, SCHEDULED_COPY)
+    registration, grant, copy, check = commands(GUIDE, SCHEDULED_COPY)
 
     await to_thread(register, service, registration.replace("SPIFFE_ID", spiffe_id("copier")))
     member = {"OS_AUTH_URL": cloud.url, "OS_USER_ID": alice.id, "OS_PASSWORD": PASSWORD}
@@ -305,8 +306,12 @@ async def test_scheduled_copy_follows_the_guide(glance, service, cloud, alice, t
     clouds["clouds"]["copier"]["auth"] |= svid | {"auth_url": service.internal}
     (client.folder / "clouds.yaml").write_text(yaml.safe_dump(clouds))
 
-    copied = await to_thread(client.run, *copy.replace("IMAGE", Path(image).name).split()[1:])
-    assert copied.returncode == 0, copied.stderr
+    def job(script):
+        env = client.variables | {"PATH": f"{client.program.parent}:{os.defpath}", "HOME": str(client.folder)}
+        return to_thread(subprocess.call, ["sh", "-c", script.replace("IMAGE", Path(image).name)], env=env)
+
+    assert await job(f"{copy.replace('objects', 'misspelt')}; {check.replace('15m', '15s')}") != 0
+    assert await job(f"{copy}; {check.replace('15m', '2m')}") == 0
     await assert_copied(glance, image, alice)
 
 

@@ -95,7 +95,7 @@ def test_guide_ends_all_trusts(cloud, release, tmp_path):
     assert [trust for trust in trusts if logs_in(cloud, "password", password(trustee), trust_scope(trust))] == []
     assert [is_valid(cloud, token) for token in tokens] == [False] * len(tokens)
     assert (s3_works(cloud, key), s3_works(cloud, own_key)) == (False, True)
-    assert len(cloud.call("GET", "/credentials")["credentials"]) == 1
+    assert len(cloud.call("GET", "/credentials", token=cloud.system_token)["credentials"]) == 1
 
     id, _ = cloud.user("admin").application_credential()
     hidden = {"OS_AUTH_URL": cloud.url, "OS_AUTH_TYPE": "v3applicationcredential"}
