@@ -34,7 +34,7 @@ def command(archive: Path, data: str) -> None:
     if (folder / REMAINS).exists():
         print_note(f"what the lost machine left is in {folder / REMAINS}; delete it once the restored one works")
     if dropped := shlex.join(as_arguments(remembered_options(folder).dropped)):
-        print_note(f"add those of the original's options that are right for this host: {dropped}")
+        print_note(f"the original machine used these options; add those that suit this host: {dropped}")
     else:
         print_note("add the options of `moorage up` that you need, such as --publish")
     print_note(

@@ -154,7 +154,8 @@ def _merge(paths: Sequence[Path], *, explicit: bool) -> tuple[_Merged, str]:
         fix = (
             ""
             if explicit
-            else "Start a machine with `moorage up --detach`, or name a kubeconfig with --kubeconfig or KUBECONFIG"
+            else "Start a machine with `moorage up --detach`, or name a kubeconfig with --kubeconfig or KUBECONFIG."
+            " If a machine has lost its data, first run `moorage down` and `moorage restore ARCHIVE`"
         )
         raise InputError(files, "kubeconfig not found", fix)
     merged = _Merged()

@@ -78,5 +78,5 @@ def _attachment(destination: Destination) -> Iterator[str]:
     yield "  # Retain keeps the domain when you delete this resource. Delete removes it."
     yield "  deletionPolicy: Retain"
 
-    yield "# All revokes every role of this domain's groups that is not declared here. Assigned keeps those of others."
+    yield "# With All, this domain's groups lose every role that is not listed here. Assigned keeps hand-made roles."
     yield "roleOwnership: All"

@@ -23,7 +23,7 @@ spec:
     mode: Manage
     # Retain keeps the domain when you delete this resource. Delete removes it.
     deletionPolicy: Retain
-  # All revokes every role of this domain's groups that is not declared here. Assigned keeps those of others.
+  # With All, this domain's groups lose every role that is not listed here. Assigned keeps hand-made roles.
   roleOwnership: All
   type: LDAP
   ldap:

@@ -98,7 +98,7 @@ class OptionsEdit:
         omitted = ", ".join(
             f"{path_of(name)} (now {escaped(self.served[name])}, default {self.shown(name)})" for name in self.omitted
         )
-        fix = "Restore the omitted lines. If these users should lose their access, state the default instead"
+        fix = "Restore the omitted lines. If these users should lose their access, set the default explicitly"
         return f"{loss.summary}, because the edit omits {omitted}. {fix}"
 
     def shown(self, name: str) -> str:
