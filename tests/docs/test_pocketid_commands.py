@@ -100,7 +100,7 @@ async def changed(reader: Reader, before: dict[str, str]) -> dict[str, str]:
 
 def test_guide_explains_every_reason() -> None:
     """Reasons for deployed instances are in their own guide."""
-    page = (ROOT / "docs/guides/not-ready.md").read_text().split("\n## Pocket-ID\n")[1].split("\n## ")[0]
+    page = (ROOT / "docs/reference/troubleshooting.md").read_text().split("\n## Pocket-ID\n")[1].split("\n## ")[0]
     reasons = {reason for report in (clients, groups, apis, users) for reason in report.REASONS["Ready"]}
     lines = {
         word
