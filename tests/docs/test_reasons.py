@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 import yaml
-from tests.docs.test_reference import ROOT, SOURCE, page
+from tests.docs.commands import ROOT
 from tools.reference_reasons import NOTES, declared_reasons, index
 
 from moorage.core.health import CHECKS_PASS, NOT_CHECKED
@@ -17,6 +17,7 @@ from moorage.keystone.backend.settings import causes
 from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
 from moorage.runtime.status import NOT_WORKING
 
+SOURCE = ROOT / "src" / "moorage"
 TABLE = "# Storage\n\n## It is down\n\n| Reason | Fix |\n|---|---|\n| `PoolFull`, ExportFull (NFS) | Add space |\n"
 FOLDERS = ("keystone", "cinder", "pocketid", "openstack", "runtime", "core", "node", "delegation/controller")
 POSITIONS = {
@@ -32,7 +33,7 @@ QUOTED = {"ErrImagePull"}
 
 
 def listed() -> set[str]:
-    return set(re.findall(r"(?m)^\| `(\w+)` \| [^ |]", page("reasons.md")))
+    return set(re.findall(r"(?m)^\| `(\w+)` \| [^ |]", (ROOT / "docs/reference/reasons.md").read_text()))
 
 
 def _reason_expressions(node: ast.AST) -> Iterator[ast.expr]:
