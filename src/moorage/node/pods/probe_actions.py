@@ -18,7 +18,7 @@ import aiohttp
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject
 from moorage.http.endpoint import Endpoint
-from moorage.http.errors import HttpError
+from moorage.http.errors import ConnectError, HttpError
 from moorage.node.pods.container import Run
 from moorage.node.pods.execution import run_inside
 from moorage.node.pods.probes import ProbeResult
@@ -47,7 +47,8 @@ class HandlerRunner:
         except TimeoutError:
             return ProbeResult(False, f"no answer within {timeout:g}s")
         except (OSError, ValueError, HttpError, MoorageError) as error:
-            return ProbeResult(False, str(error))
+            is_closed = isinstance(error, ConnectionRefusedError) or type(error) is ConnectError  # not TLS or DNS
+            return ProbeResult(False, str(error), is_closed)
 
     async def _run_handler(self, handler: JsonObject, timeout: float) -> ProbeResult:
         if part := handler.get("exec"):

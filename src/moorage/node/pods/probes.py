@@ -10,11 +10,15 @@ from functools import partial
 from moorage.core.meta import JsonObject
 from moorage.supervision import restarting, spawn
 
+_PORT_POLL = 0.2
+"""Seconds between the attempts of a startup probe while its port is closed."""
+
 
 @dataclass(frozen=True, slots=True)
 class ProbeResult:
     good: bool
     message: str = ""
+    port_is_closed: bool = False
 
 
 RunProbe = Callable[[JsonObject], Awaitable[ProbeResult]]
@@ -55,7 +59,7 @@ class Prober:
     async def _all(self) -> None:
         startup = self.container.get("startupProbe")
         if startup and not self.started:
-            if not await restarting(partial(self._until, startup, "Startup")):
+            if not await restarting(partial(self._startup, startup)):
                 return
             self.started = True
             self.ready = "readinessProbe" not in self.container
@@ -66,20 +70,33 @@ class Prober:
                 if probe := self.container.get(name):
                     group.create_task(restarting(partial(loop, probe)), name=name)
 
-    async def _until(self, probe: JsonObject, kind: str) -> bool:
+    async def _startup(self, probe: JsonObject) -> bool:
         """Probe until success (True) or the failure threshold (False)."""
         failures = 0
         await asyncio.sleep(probe.get("initialDelaySeconds", 0))
-        while True:
-            result = await self.run_probe(probe)
-            if result.good:
-                return True
+
+        result = await self.run_probe(probe)
+        while not result.good:
             failures += 1
             last = failures >= probe.get("failureThreshold", 3)
-            self.events.failed(kind, result.message, last)
+            self.events.failed("Startup", result.message, last)
             if last:
                 return False
-            await asyncio.sleep(probe.get("periodSeconds", 10))
+            result = await self._next_startup_result(probe, result)
+        return True
+
+    async def _next_startup_result(self, probe: JsonObject, result: ProbeResult) -> ProbeResult:
+        """Probe again after one period. A closed port is also tried meanwhile, and then only a success counts."""
+        left = probe.get("periodSeconds", 10)
+        while result.port_is_closed and left > _PORT_POLL:
+            await asyncio.sleep(_PORT_POLL)
+            left -= _PORT_POLL
+            result = await self.run_probe(probe)
+            if result.good:
+                return result
+
+        await asyncio.sleep(left)
+        return await self.run_probe(probe)
 
     async def _liveness(self, probe: JsonObject) -> None:
         failures, allowed = 0, probe.get("failureThreshold", 3)
