@@ -50,18 +50,21 @@ DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo unit coverage format dist test e2e installed conformance servers contract acceptance record cluster kolla images soak mutants pythons check bench docs generate cases lock clean debian
+.PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers contract acceptance record cluster kolla images soak mutants pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1, CEPH=20)
-	@$(APT) $(DEMO_PACKAGES_$(DEMO))
+demo:  ## run a demo from scratch (DEMO=NAME: ldap, active-directory, sign-on, federation, existing, adoption, cinder, pocketid, delegation, glance, heat, horizon, workload or cloud; KEEP=1, VERBOSE=1, CEPH=20)
+	@$(MAKE) --silent --no-print-directory --jobs=2 .venv/.ready demo-packages
 ifneq ($(filter $(DEMO),active-directory adoption cloud existing federation glance heat horizon pocketid sign-on workload),)
 	@$(PY) demos/$(subst -,_,$(DEMO)).py
 else
 	@.venv/bin/moorage demo $(DEMO) $(if $(CEPH),--ceph $(CEPH)) $(if $(KEEP),--keep) $(if $(VERBOSE),--verbose)
 endif
+
+demo-packages:
+	@$(APT) $(DEMO_PACKAGES_$(DEMO))
 
 unit: .venv/.ready  ## run the quick, synchronous part of `make test`
 	@$(PYTEST) -m "$(LOCAL) and not asyncio and not integration$(if $(TESTS),, and not slow)" $(NOT_UNIT:%=--ignore=tests/%) $(or $(TESTS),tests)

@@ -121,6 +121,44 @@ async def test_failed_build_reports_the_tools_output(tmp_path: Path, monkeypatch
         await Build(load(tmp_path), tmp_path / "w", lambda _: None).run()
 
 
+@pytest.fixture
+def downloading(monkeypatch):
+    """Is set while a download runs, which never ends by itself."""
+    running = asyncio.Event()
+
+    async def download(*_):
+        running.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            running.clear()
+
+    monkeypatch.setattr(Build, "_install_wheels", download)
+    return running
+
+
+async def test_download_runs_beside_the_base_stage_and_ends_with_its_failure(tmp_path, monkeypatch, downloading):
+    async def fail_during_download(_build):
+        await asyncio.wait_for(downloading.wait(), 30)
+        raise ImageBuildError("image", "no mirror")
+
+    monkeypatch.setattr(Build, "_debian", fail_during_download)
+    with pytest.raises(ImageBuildError, match="no mirror"):
+        await Build(load(KEYSTONE), tmp_path, print).run()
+
+    assert not downloading.is_set()
+
+
+async def test_failed_download_is_left_to_the_python_stage(tmp_path, monkeypatch):
+    monkeypatch.setattr(Build, "_install_wheels", AsyncMock(side_effect=ImageBuildError("image", "no index")))
+    for stage in ("_debian", "_python", "_compile", "_finish", "_check"):
+        monkeypatch.setattr(Build, stage, AsyncMock())
+
+    await Build(load(KEYSTONE), tmp_path, print).run()
+
+    assert (tmp_path / "done-check").exists()
+
+
 @pytest.mark.parametrize(
     ("name", "folder"), [("keystone-trixie", "image"), ("keystone-federation-proxy-trixie", "sidecar")]
 )

@@ -17,7 +17,7 @@ from moorage.app.machine.prerequisites import CEPH_20_IMAGES, DEMO_IMAGES
 from moorage.core.meta import Key
 from moorage.demo.cloud import SPACE, TIMEOUT, Cloud, read_example
 from moorage.demo.console import Console
-from moorage.demo.machine import build_images, machine
+from moorage.demo.machine import build_images, machine, run_together
 from moorage.demo.openstack import Session, log_in_as_admin
 from moorage.demo.runner import exports
 from moorage.demo.servers.ceph import CEPH_20, Ceph, ceph
@@ -43,14 +43,15 @@ _COMMANDS = (
 
 
 async def run(console: Console, folder: Path, keep: bool, *, ceph_20: bool = False) -> None:
-    await build_images(console, CEPH_20_IMAGES if ceph_20 else DEMO_IMAGES["cinder"])
     manifests = read_example("cinder")
 
     if ceph_20:
-        console.step("Install Ceph 20 from Debian testing in the image cache, unless it is there")
-        await CEPH_20.build()
+        console.step("Install Ceph 20 from Debian testing in the background, unless it is in the image cache")
+        await run_together(CEPH_20.build(), build_images(console, CEPH_20_IMAGES))
         [cinder] = [item for item in manifests if item["kind"] == "Cinder"]
         cinder["spec"]["image"]["tag"] += "-ceph20"
+    else:
+        await build_images(console, DEMO_IMAGES["cinder"])
 
     async with contextlib.AsyncExitStack() as stack:
         console.step("Start Ceph, and Moorage in one-machine mode")

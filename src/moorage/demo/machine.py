@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import deque
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Coroutine, Sequence
 from pathlib import Path
 
 from moorage.app.machine.prerequisites import unbuilt
@@ -18,8 +18,10 @@ from moorage.supervision import spawn
 
 _STAGES = {
     "base": "installing Debian packages",
+    "download": "downloading Python packages meanwhile",
     "python": "installing Python packages",
     "compile": "compiling",
+    "check": "checking",
     "ready": "ready",
     "another process is building it": "waiting for another process that builds it",
 }
@@ -32,20 +34,28 @@ async def build_images(console: Console, names: Sequence[str]) -> None:
         return
     console.step(f"Build {'the image' if len(missing) == 1 else f'{len(missing)} images'} (first run only)")
 
+    running: dict[str, str] = {}
+
     def progress(line: str) -> None:
         image, _, stage = line.partition(": ")
         if stage in _STAGES:
-            console.waiting_for = ""
             console.result(f"{image}: {_STAGES[stage]}")
         else:
-            console.waiting_for = line
             console.log(f"  {line}")
 
+        running[image] = _STAGES.get(stage, stage)
+        console.waiting_for = "; ".join(f"{name}: {step}" for name, step in running.items() if step != "ready")
+
     store = ImageStore(IMAGES, default_cache(), progress)
+    await run_together(*(store.prepare(recipe.reference) for recipe in missing))
+
+
+async def run_together(*builds: Coroutine[object, object, object]) -> None:
+    """Raise the first failure, which cancels the other builds."""
     try:
-        async with asyncio.TaskGroup() as builds:
-            for recipe in missing:
-                builds.create_task(store.prepare(recipe.reference))
+        async with asyncio.TaskGroup() as group:
+            for build in builds:
+                group.create_task(build)
     except ExceptionGroup as failures:
         raise failures.exceptions[0] from None
 

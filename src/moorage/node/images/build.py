@@ -13,8 +13,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.core.errors import ExternalError
+from moorage.files import sync_filesystem
 from moorage.node.images.recipe import PYTHON_LINK, LoadedRecipe, PythonPart
 from moorage.node.images.sources import debian_sources, host_apt_options
+from moorage.supervision import spawn
 
 Progress = Callable[[str], None]
 
@@ -23,6 +25,15 @@ _HOST_ETC = (
     "mime.types", "nsswitch.conf", "protocols", "services", "ssl/certs", "ssl/openssl.cnf",
 )  # fmt: skip
 _TOP_FOLDERS = ("boot", "home", "media", "mnt", "opt", "root", "run", "srv", "tmp", "var/tmp", "var/lib", "var/log")
+_SUITE_PYTHONS = {"bookworm": "3.11", "trixie": "3.13"}
+"""Chooses the wheels to download early. The image's own Python chooses those to install."""
+_EXTRACT_HOOK = """\
+set -e
+for part in man doc locale; do
+  rm -rf "${1:?}/usr/share/$part"/*
+  echo "path-exclude=/usr/share/$part/*" >>"$1/etc/dpkg/dpkg.cfg.d/99moorage"
+done"""
+"""Leaves out documentation. With `--dpkgopt`, mmdebstrap would start a Python filter for each essential package."""
 
 
 class ImageBuildError(ExternalError):
@@ -47,7 +58,14 @@ class Build:
         """Run the remaining stages. Raises ImageBuildError."""
         self.work.mkdir(parents=True, exist_ok=True)
         base = self._debian if self.recipe.file.kind == "debian" else self._host
-        await self._stage("base", base)
+        download = spawn(self._download(), "download-wheels")
+        try:
+            await self._stage("base", base)
+            await download
+        finally:
+            download.cancel()
+            await asyncio.wait({download})
+
         if self.recipe.file.python is not None:
             await self._stage("python", self._python)
             await self._stage("compile", self._compile)
@@ -74,7 +92,8 @@ class Build:
             f"--mode={'root' if as_root else 'unshare'}",
             "--variant=essential",
             f"--include={','.join(self.recipe.file.packages)}",
-            *(f"--dpkgopt=path-exclude=/usr/share/{part}/*" for part in ("man", "doc", "locale")),
+            f"--extract-hook={_EXTRACT_HOOK}",
+            "--dpkgopt=force-unsafe-io",  # one sync at the end replaces one for each file
             *(f"--aptopt={option}" for option in await host_apt_options()),
             self.recipe.file.suite,
             str(target),
@@ -91,15 +110,36 @@ class Build:
             unpack = ["tar", "-xf", str(target), "-C", str(self.root), "--no-same-owner", "--exclude=./dev/*"]
             await self._tool_run(unpack)
             target.unlink()
+        await asyncio.to_thread(sync_filesystem, self.root)
 
     async def _host(self) -> None:
         _host_tree(self.root)
 
+    async def _download(self) -> None:
+        """Fill uv's cache while Debian's packages are installed. After a failure, the Python stage tries again."""
+        spec = self.recipe.file
+        if spec.python is None or spec.suite not in _SUITE_PYTHONS or (self.work / "done-base").exists():
+            return
+
+        self.progress(f"{self.recipe.reference}: download")
+        scratch = self.work / "wheels"
+        try:
+            with suppress(ImageBuildError):
+                await self._install_wheels(scratch, spec.python.version or _SUITE_PYTHONS[spec.suite])
+        finally:
+            shutil.rmtree(scratch, ignore_errors=True)
+
     async def _python(self) -> None:
         part = _python_part(self.recipe)
-        version = part.version or self._link_python()
         target = self.root / part.target.lstrip("/")
-        target.mkdir(parents=True, exist_ok=True)
+        await self._install_wheels(target, part.version or self._link_python())
+
+        scripts = self.root / part.scripts.lstrip("/")
+        scripts.mkdir(parents=True, exist_ok=True)
+        for script in sorted((target / "bin").iterdir()) if (target / "bin").is_dir() else ():
+            _place_script(script, scripts / script.name)
+
+    async def _install_wheels(self, target: Path, version: str) -> None:
         requirements = self.work / "requirements.txt"
         requirements.write_text(self.recipe.requirements)
         command = [
@@ -108,10 +148,6 @@ class Build:
             "--only-binary", ":all:", "--require-hashes", "--no-deps", "--no-config", "-r", str(requirements),
         ]  # fmt: skip
         await self._tool_run(command)
-        scripts = self.root / part.scripts.lstrip("/")
-        scripts.mkdir(parents=True, exist_ok=True)
-        for script in sorted((target / "bin").iterdir()) if (target / "bin").is_dir() else ():
-            _place_script(script, scripts / script.name)
 
     def _link_python(self) -> str:
         """Create PYTHON_LINK, and return the version of the image's Python."""
@@ -128,7 +164,7 @@ class Build:
 
     async def _compile(self) -> None:
         target = _python_part(self.recipe).target
-        command = ["/usr/bin/python3", "-m", "compileall", "-q", "-j", str(os.cpu_count() or 1), target]
+        command = ["/usr/bin/python3", "-m", "compileall", "-q", "-j", "0", "-x", "/tests/", target]
         await self._tool_run(self._inside(command), quiet=True, accept=(0, 1))
 
     async def _check(self) -> None:
@@ -175,7 +211,7 @@ class Build:
                 last = [*last[-4:], text]
                 if text.startswith(("E: ", "Err:")):
                     apt_errors.append(text)
-                if not quiet and text.startswith("I: "):
+                if not quiet and text.startswith("I: ") and "-hook" not in text:
                     self.progress(f"{self.recipe.reference}: {text[3:]}")
             code = await process.wait()
         except BaseException:
