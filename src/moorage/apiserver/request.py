@@ -24,7 +24,6 @@ class Target:
     resource: str = ""
     name: str = ""
     subresource: str = ""
-    rest: tuple[str, ...] = ()
 
     @property
     def is_resource(self) -> bool:
@@ -117,16 +116,14 @@ def _read_target(method: str, raw_path: str, watches: bool, selected: str) -> Ta
         namespace = rest[1]
         if len(rest) > 2 and rest[2] not in ("status", "finalize"):
             rest = rest[2:]
-    resource, name, subresource, *more = [*rest, "", "", ""][: max(3, len(rest))]
+    resource, name, subresource = [*rest, "", ""][:3]
     if not name:
         verb = _collection_verb(verb, watching or watches)
         name = selected if verb in ("list", "watch", "deletecollection") else ""
         subresource = ""
     elif watching:
         verb = "watch"
-    return Target(
-        path, verb, group, version, namespace, resource, name, subresource, tuple(part for part in more if part)
-    )
+    return Target(path, verb, group, version, namespace, resource, name, subresource)
 
 
 _target = lru_cache(maxsize=4096)(_read_target)

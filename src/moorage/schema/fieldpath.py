@@ -15,11 +15,10 @@ Path: TypeAlias = tuple[Any, str | int] | None
 """None for the root, otherwise (parent path, property name or index)."""
 
 
-def path_text(path: Path, base: str = "") -> str:
+def path_text(path: Path) -> str:
     """Format a path, as in `spec.groups[0].name`."""
     parts: list[str] = []
     while path is not None:
         path, step = path
         parts.append(f"[{step}]" if isinstance(step, int | MapKey) else f".{step}")
-    text = base + "".join(reversed(parts))
-    return text.removeprefix(".")
+    return "".join(reversed(parts)).removeprefix(".")

@@ -34,7 +34,6 @@ from moorage.files import create_directory, sync_directory
 
 from . import index
 from .events import Event, Outcome, to_cadf
-from .node_identity import NodeIdentity
 from .rollback import RollbackGuard
 from .stdout import StdoutCopy
 
@@ -80,10 +79,6 @@ class AuditLog:
         self._copy = StdoutCopy() if stdout else None
         self.failure: OSError | None = None
         """Why the last write failed, if it did."""
-
-    async def node_id(self) -> str:
-        """The ID that the processes which write to this directory share."""
-        return (await NodeIdentity.of_directory(self._directory)).id
 
     async def probe(self) -> None:
         """Make a test write that leaves nothing behind, or raise Unavailable."""

@@ -133,7 +133,7 @@ def _desired_grant(key: Key, api: JsonObject, entry: ApiAccess, instance: Instan
         for names in (entry.delegated_permissions, entry.client_permissions)
     )
     access = Access(entry.delegates, entry.uses_client_credentials, delegated, own)
-    return DesiredGrant(key.name, status["apiID"], status.get("resource") or "", access, entry.client_permissions or ())
+    return DesiredGrant(key.name, status["apiID"], status.get("resource") or "", access)
 
 
 async def _identities(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Identities:

@@ -172,7 +172,6 @@ class DesiredGrant:
     api_id: str
     audience: str
     access: Access
-    scopes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

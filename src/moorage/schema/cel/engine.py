@@ -67,7 +67,6 @@ class Program:
     """A compiled expression. Safe to share."""
 
     def __init__(self, expression: str, variables: tuple[str, ...]) -> None:
-        self.expression = expression
         self._env = _environment(variables)
         try:
             self._compiled = self._env.compile(expression)
