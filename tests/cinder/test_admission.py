@@ -137,7 +137,8 @@ def test_the_catalog_knows_backend_options_and_sections():
     names = "default backend coordination nova glance database cors profiler ssl barbican vault privsep healthcheck"
     assert set(names.split()) <= catalog.reserved_sections()
     cinder = SERVICE.kind.parse(complete(SERVICE, case_named("cinder-service", "config-misspelt")["object"]))
-    assert catalog.unknown_options(cinder) == ("[DEFAULT] default_volum_type",)
+    assert catalog.is_unknown(cinder, "DEFAULT", "default_volum_type")
+    assert not catalog.is_unknown(cinder, "DEFAULT", "default_volume_type")
 
 
 @pytest.mark.parametrize(

@@ -74,7 +74,7 @@ def workload_token(data):
         return False
 
     assert not is_signed_by(parsed.text, KEY)
-    assert parsed.problem("another audience", 3600, 0)
+    assert any(parsed.problems("another audience", 3600, 0))
     assert all(isinstance(value, str) for value in parsed.audit_details().values())
     return True
 

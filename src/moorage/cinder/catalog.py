@@ -9,7 +9,6 @@ from typing import Final
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.openstack.option_names import Names, by_version, did_you_mean, hint, of_any_version
 from moorage.openstack.option_types import ANY_RELEASE, OptionTypes
-from moorage.openstack.oslo import matching_options
 from moorage.openstack.releases import major_of_tag, release_of_tag
 
 _PACKAGE: Final = "moorage.cinder"
@@ -56,11 +55,6 @@ def backend_option_hint(key: str) -> str:
 
 def release_known(cinder: Cinder) -> bool:
     return cinder.spec.open_stack_release in _releases()
-
-
-def unknown_options(cinder: Cinder) -> tuple[str, ...]:
-    """List unknown options of extraConfig as `[section] key`. Releases outside the catalog are not checked."""
-    return matching_options(cinder.spec.extra_config or {}, lambda section, key: is_unknown(cinder, section, key))
 
 
 def is_unknown(cinder: Cinder, section: str, key: str) -> bool:

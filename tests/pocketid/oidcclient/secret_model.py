@@ -174,7 +174,7 @@ def _apply(model: SecretModel, secrets: Secrets, plan: object) -> Secrets:
         case Store(value):
             model.stored = value.reveal()
             model.record_write("store")
-            return secrets.written()
+            return replace(secrets, stored=secrets.value_to_store, stored_value_edited=False)
     raise AssertionError(plan)
 
 

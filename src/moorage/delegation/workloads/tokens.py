@@ -67,10 +67,6 @@ class WorkloadToken:
         required = {"sub": grantee.subject, **grantee.claims}
         return {name: text for name, text in required.items() if _text(self.claims.get(name)) != text}
 
-    def problem(self, audience: str, max_lifetime: int, now: float) -> str | None:
-        """Return the first of `problems`."""
-        return next(self.problems(audience, max_lifetime, now), None)
-
     def problems(self, audience: str, max_lifetime: int, now: float) -> Iterator[str]:
         """Yield the rules for OIDC tokens that this one breaks."""
         try:

@@ -159,7 +159,3 @@ class Secrets:
             created=None if dropped else self.created,
             collisions=self.collisions + dropped,
         )
-
-    def written(self) -> Secrets:
-        """The state after the credentials Secret was written."""
-        return replace(self, stored=self.value_to_store, stored_value_edited=False)
