@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Iterator
 from functools import cache
 
@@ -11,6 +10,7 @@ from moorage.apiserver.registry import Registry
 from moorage.apiserver.resource_info import ServedType
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
+from moorage.core.secret_data import decode_value
 from moorage.schema import ErrorType, FieldError, forbidden, invalid
 from moorage.schema.fielderror import NO_VALUE
 
@@ -80,7 +80,7 @@ def _type_errors(served: ServedType, obj: JsonObject) -> Iterator[FieldError]:
                 values[key] = ""
             elif not isinstance(value, str):
                 errors.append(FieldError(f"{path}[{key}]", ErrorType.TYPE_INVALID, _QUOTE.format(_TYPES[type(value)])))
-            elif path == _ENCODED.get(obj["kind"]) and not _is_base64(value):
+            elif path == _ENCODED.get(obj["kind"]) and decode_value(value) is None:
                 plain = "stringData" if obj["kind"] == "Secret" else "data"
                 errors.append(FieldError(f"{path}[{key}]", ErrorType.INVALID, f"must be base64; or move it to {plain}"))
 
@@ -97,11 +97,3 @@ def _type_errors(served: ServedType, obj: JsonObject) -> Iterator[FieldError]:
     for error in served.structural.validate(obj).errors:
         if error.type is ErrorType.TYPE_INVALID and "of type byte" not in error.detail:
             yield error._replace(value=NO_VALUE)
-
-
-def _is_base64(text: str) -> bool:
-    try:
-        base64.b64decode(text.replace("\n", "").replace("\r", ""), validate=True)
-    except ValueError:
-        return False
-    return True

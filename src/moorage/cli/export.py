@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.export.reasons import Reason
-from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
-from moorage.cli.options import Output, output_option
+from moorage.cli.options import Output, document_option, output_option
 from moorage.cli.output import print_json
 from moorage.core.printable import printable
 
@@ -30,13 +29,7 @@ LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rho
 @click.option(
     "--layout", type=click.Choice(LAYOUTS), default="plain", show_default=True, help="The tool that deploys the cloud."
 )
-@click.option(
-    "--document",
-    multiple=True,
-    metavar="URL=FILE",
-    help="Use FILE in place of the metadata at URL.",
-    shell_complete=completers.paths,
-)
+@document_option
 @click.option(
     "--current",
     type=click.Path(path_type=Path),

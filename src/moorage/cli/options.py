@@ -81,6 +81,18 @@ os_cloud_option = click.option(
     help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.",
     shell_complete=completers.clouds,
 )
+delegation_endpoint_option = click.option(
+    "--endpoint",
+    envvar="OS_DELEGATION_ENDPOINT",
+    help="URL of the delegation service. Default: OS_DELEGATION_ENDPOINT or the catalog.",
+)
+document_option = click.option(
+    "--document",
+    multiple=True,
+    metavar="URL=FILE",
+    help="Use FILE in place of the metadata at URL.",
+    shell_complete=completers.paths,
+)
 fail_on_option = click.option(
     "--fail-on",
     type=click.Choice(["dangerous", "broken", "verify", "stale", "never"]),

@@ -10,7 +10,14 @@ import click
 from moorage.app.cluster import Target, with_client
 from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
-from moorage.cli.options import Output, allowed_networks_option, context_option, namespace_option, output_option
+from moorage.cli.options import (
+    Output,
+    allowed_networks_option,
+    context_option,
+    namespace_option,
+    os_cloud_option,
+    output_option,
+)
 from moorage.cli.output import print_report
 from moorage.cli.state import check_state_options, current_option, out_option, prune_option, state_option
 
@@ -23,12 +30,7 @@ if TYPE_CHECKING:
 @click.command("plan")
 @optional_paths_argument
 @filename_option
-@click.option(
-    "--os-cloud",
-    envvar="OS_CLOUD",
-    help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.",
-    shell_complete=completers.clouds,
-)
+@os_cloud_option
 @click.option("--delete", is_flag=True, help="Plan the deletion of the manifests' backends.")
 @current_option
 @click.option(

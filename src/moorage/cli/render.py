@@ -6,10 +6,10 @@ from pathlib import Path
 
 import click
 
-from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import (
     Output,
+    document_option,
     output_option,
 )
 from moorage.cli.output import print_json
@@ -20,13 +20,7 @@ from moorage.core.printable import printable
 @optional_paths_argument
 @filename_option
 @click.option("--out", type=click.Path(path_type=Path), required=True, help="Directory to write to.")
-@click.option(
-    "--document",
-    multiple=True,
-    metavar="URL=FILE",
-    help="Use FILE in place of the metadata at URL.",
-    shell_complete=completers.paths,
-)
+@document_option
 @output_option
 def command(
     paths: tuple[str, ...], filenames: tuple[str, ...], out: Path, document: tuple[str, ...], output: Output

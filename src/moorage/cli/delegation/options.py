@@ -11,8 +11,7 @@ from typing import Any, TypeVar
 
 import click
 
-from moorage.cli import completers
-from moorage.cli.options import positive_seconds
+from moorage.cli.options import delegation_endpoint_option, os_cloud_option, positive_seconds
 from moorage.cli.output import print_json, print_table
 from moorage.core.errors import TransportError
 from moorage.core.meta import JsonObject
@@ -40,17 +39,8 @@ names_option = click.option(
 def with_cloud(function: Callable[..., None]) -> Callable[..., None]:
     """Add the connection options, and pass a `Cloud` as the first argument."""
 
-    @click.option(
-        "--os-cloud",
-        envvar="OS_CLOUD",
-        help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.",
-        shell_complete=completers.clouds,
-    )
-    @click.option(
-        "--endpoint",
-        envvar="OS_DELEGATION_ENDPOINT",
-        help="URL of the delegation service. Default: OS_DELEGATION_ENDPOINT or the catalog.",
-    )
+    @os_cloud_option
+    @delegation_endpoint_option
     @functools.wraps(function)
     def command(os_cloud: str | None, endpoint: str | None, **arguments: Any) -> None:
         from moorage.delegation.admin.cloud import connect

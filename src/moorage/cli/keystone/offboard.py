@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from moorage.cli.confirmation import confirm
-from moorage.cli.options import Output, os_cloud_option, output_option
+from moorage.cli.options import Output, delegation_endpoint_option, os_cloud_option, output_option
 from moorage.cli.output import print_json, print_warning
 
 
@@ -13,11 +13,7 @@ from moorage.cli.output import print_json, print_warning
 @click.argument("user")
 @click.option("--domain", help="Name or ID of the user's domain. Without it, every domain is searched, with a warning.")
 @os_cloud_option
-@click.option(
-    "--endpoint",
-    envvar="OS_DELEGATION_ENDPOINT",
-    help="URL of the delegation service. Default: OS_DELEGATION_ENDPOINT or the catalog.",
-)
+@delegation_endpoint_option
 @click.option(
     "--allow-service-account", is_flag=True, help="Offboard a service account or the bootstrap administrator."
 )
