@@ -21,7 +21,7 @@ from .audit.store_identity import refuse_foreign_node
 from .clients.repository import ClientRepository
 from .config import Config
 from .grants.repository import GrantRepository
-from .identity.account import create_client, tls_context
+from .identity.account import Account, tls_context
 from .identity.keystone import Keystone
 from .master_key import MasterKey
 from .policy.engines import OpaPolicy, OsloPolicy, Policy
@@ -104,7 +104,7 @@ class Context:
 async def open_context(config: Config, *, tolerate_outage: bool = False) -> AsyncIterator[Context]:
     async with AsyncExitStack() as stack:
         master_key = MasterKey(config.storage.master_key_file)
-        identity = create_client(config.keystone, await stack.enter_async_context(Calls()))
+        identity = Account(config.keystone, await stack.enter_async_context(Calls()))
         timeout = aiohttp.ClientTimeout(total=config.keystone.timeout)
         connector = aiohttp.TCPConnector(ssl=system_context())
         http = await stack.enter_async_context(

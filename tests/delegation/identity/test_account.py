@@ -43,7 +43,7 @@ async def keystone(tmp_path, monkeypatch):
     keystone = Logins()
     async with RawTestServer(keystone.handle) as server, Calls() as http:
         options = configure(tmp_path, str(server.make_url("/v3"))).keystone
-        client = account.create_client(options, http)
+        client = account.Account(options, http)
         keystone.file, keystone.read = options.password_file, lambda: client.call("GET", "/roles")
         await keystone.read()
         keystone.attempts.clear()

@@ -25,7 +25,6 @@ _SCALE = ResourceType("autoscaling", "v1", "Scale", "scales")
 
 
 def scale_of(served: ServedType, obj: JsonObject) -> JsonObject:
-    """The Scale of an object."""
     meta = obj["metadata"]
     desired = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
     places = paths(served)

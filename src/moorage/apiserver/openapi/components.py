@@ -43,7 +43,6 @@ def list_name(served: ServedType) -> str:
 
 
 def reference(name: str) -> JsonObject:
-    """A reference to a component."""
     return {"$ref": f"{PREFIX}{name}"}
 
 

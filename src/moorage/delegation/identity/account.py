@@ -156,10 +156,6 @@ def _count(method: str) -> None:
     metrics.KEYSTONE_REQUESTS.labels(method).inc()
 
 
-def create_client(options: KeystoneOptions, http: Calls) -> Identity:
-    return Account(options, http)
-
-
 async def check_account(client: Identity) -> None:
     """Raise InputError if the account cannot log in or lacks a permission, and Unavailable if Keystone is down."""
     denied = []
