@@ -133,7 +133,7 @@ async def converge(comparison: Comparison, setup: Setup, side: str) -> None:
     """Create the objects and wait until all are Ready."""
     waiting = {comparison.build(side, f"{number:08d}")["metadata"]["name"] for number in range(setup.count)}
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        creating = asyncio.create_task(asyncio.to_thread(subprocesses.run, "load", _load_spec(comparison, setup, side)))
+        creating = asyncio.create_task(asyncio.to_thread(subprocesses.run, "harness.load", _load_spec(comparison, setup, side)))
         async with asyncio.timeout(600):
             while waiting:  # a busy kube-apiserver closes a watch that falls behind
                 await _watch_until_ready(client, comparison.kind, side, waiting)
