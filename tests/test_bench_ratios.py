@@ -4,8 +4,9 @@ from importlib import import_module
 
 import pytest
 from bench.__main__ import BENCHMARKS
+from bench.harness import report
 from bench.harness.report import system_of
-from bench.harness.table import paired
+from bench.harness.table import Row, paired
 
 
 @pytest.mark.parametrize(("rates", "is_faster"), [((0.9, 1.6, 1.8), False), ((1.1, 1.6, 1.8), True)])
@@ -15,6 +16,29 @@ def test_advantage_needs_a_range_without_one(rates, is_faster):
     assert rate.at_least(1.5) is is_faster
     assert cost.at_most(1) is is_faster
     assert ("no clear difference" not in str(rate)) is is_faster
+
+
+@pytest.mark.parametrize(
+    ("rates", "result", "met"),
+    [
+        ((1.1, 1.6, 1.8), "1.60 x (1.10 to 1.80)", "yes"),
+        ((0.9, 1.6, 1.8), "1.60 x (0.90 to 1.80: no clear difference)", "no"),
+        ((1.004, 1.6, 1.8), "1.60 x (1.00 to 1.80: no clear difference)", "no"),
+        ((1.6,), "1.60 x (one pair)", "no"),
+    ],
+)
+def test_pages_mark_an_unclear_advantage(rates, result, met, tmp_path, monkeypatch):
+    (tmp_path / "docs").mkdir()
+    (tmp_path / "bench/keystone").mkdir(parents=True)
+    (tmp_path / "bench/keystone/converge.py").touch()
+    monkeypatch.setattr(report, "ROOT", tmp_path)
+    ratio = paired(rates, [1] * len(rates))
+    row = Row("10 backends Ready", *ratio.sides("/CPU-s"), str(ratio), ">= 1 x", ratio.at_least(1))
+
+    manual, goals = report.write({"converge": [row]})
+
+    assert f"| {result} |\n" in manual.read_text()
+    assert f"| {result} | >= 1 x | {met} |\n" in goals.read_text()
 
 
 def test_tolerance_is_judged_by_the_median():

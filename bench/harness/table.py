@@ -44,21 +44,27 @@ class Ratio(Spread):
         values = self.samples if len(self.samples) < 5 else statistics.quantiles(self.samples, method="inclusive")
         return min(values), max(values)
 
+    @property
+    def is_clear(self) -> bool:
+        """Whether the range excludes 1, as it is printed. A single pair has no range."""
+        low, high = (float(format_number(bound)) for bound in self.bounds)
+        return len(self.samples) > 1 and not low <= 1 <= high
+
     def at_least(self, goal: float) -> bool:
         """A goal of beating the baseline also needs a range that excludes 1."""
-        return self.median >= goal and (goal < 1 or min(self.bounds) > 1)
+        return self.median >= goal and (goal < 1 or self.is_clear)
 
     def at_most(self, goal: float) -> bool:
         """Like `at_least`, for a cost."""
-        return self.median <= goal and (goal > 1 or max(self.bounds) < 1)
+        return self.median <= goal and (goal > 1 or self.is_clear)
 
     def __str__(self) -> str:
         text = f"{format_number(self.median)} x"
         if len(self.samples) == 1:
-            return text
+            return f"{text} (one pair)"
 
         low, high = self.bounds
-        note = ": no clear difference" if low <= 1 <= high else ""
+        note = "" if self.is_clear else ": no clear difference"
         return f"{text} ({format_number(low)} to {format_number(high)}{note})"
 
     def sides(self, unit: str) -> tuple[str, str]:
