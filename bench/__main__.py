@@ -20,10 +20,11 @@ from bench.harness.table import Row, plain, ranges
 
 BENCHMARKS = {
     "requests": "requests for each converged backend, and in a steady reconcile",
-    "converge": "Ready per CPU-second, against a kopf operator",
-    "pocketid": "OIDC clients Ready per CPU-second, against a kopf operator; one minute in the steady state",
+    "converge": "backends Ready per CPU-second, against two kopf operators",
+    "pocketid": "OIDC clients Ready per CPU-second, against two kopf operators",
+    "resync": "CPU, requests and writes in one minute with OIDC clients that are already Ready",
     "cinder": "writes, CPU and memory of the operator with 50 and 500 volume backends",
-    "steady": "CPU of the operator while nothing changes, against release 0.4.0",
+    "steady": "CPU and memory of the operator while nothing changes, against release 0.4.0",
     "scale": "edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, against kopf",
     "unrelated": "operator memory added by 5,000 unrelated Secrets on kube-apiserver",
     "store": "durable creates, writes per sync, watchers, start-up time",
@@ -57,9 +58,18 @@ def main() -> None:
     """Run the selected benchmarks in order."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that child processes are stopped
     args = _arguments()
-    plan = Plan(Path(), args.seconds, args.repetitions, args.scale, args.peer_url, args.peer_token, args.peer_command)
+    plan = Plan(
+        Path(),
+        args.seconds,
+        args.repetitions,
+        args.scale,
+        args.peer_url,
+        args.peer_token,
+        args.peer_command,
+        args.without_kopf,
+    )
     if args.against:
-        sys.stdout.write(f"\n{plain(commits.compare(args.against, args.benchmarks, plan, args.scratch))}\n")
+        sys.stdout.write(f"\n{plain(_compare(args.against, args.benchmarks, plan, args.scratch))}\n")
         return
 
     if not args.resume:
@@ -81,6 +91,18 @@ def main() -> None:
         commits.write_figures(args.figures, [row for results in rows.values() for row in results])
     elif args.write or (not args.benchmarks and args.scale == 1):
         sys.stdout.write(f"\nwritten to {' and '.join(map(str, report.write(rows)))}\n")
+
+
+def _compare(commit: str, names: list[str], plan: Plan, scratch: str) -> list[Row]:
+    """Run the two sources in turn, except in `steady`, which runs both at the same time."""
+    in_turn = [name for name in names if name != "steady"]
+    rows = commits.compare(commit, in_turn, plan, scratch) if in_turn else []
+
+    if "steady" in names:
+        steady = import_module("bench.runtime.steady")
+        with tempfile.TemporaryDirectory(prefix="moorage-bench-steady-", dir=scratch or None) as folder:
+            rows += steady.compare(replace(plan, folder=Path(folder)), commit, commit, plan.repetitions)
+    return rows
 
 
 def _resume(name: str, plan: Plan, scratch: str) -> list[Row]:
@@ -132,6 +154,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--peer-command", default="", help="starts the kopf operator; {namespace} and {file} are filled in"
     )
+    parser.add_argument("--without-kopf", action="store_true", help="measure only Moorage in converge and pocketid")
     parser.add_argument("--write", action="store_true", help="write docs/benchmarks.md even after a partial run")
     parser.add_argument("--resume", action="store_true", help="continue the latest run, if it failed or was stopped")
     parser.add_argument("--against", metavar="COMMIT", help="compare the working tree's source with that of a commit")

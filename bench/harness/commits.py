@@ -1,11 +1,12 @@
 """Compare the working tree with another commit in one run.
 
 The same benchmark code measures both sources in turn, each time in a new process. Only figures that a row lists in `raw`
-are compared. Both use this checkout's dependencies and images.
+are compared. Both use this checkout's dependencies. A benchmark can import only the names that both sources have.
 """
 
 from __future__ import annotations
 
+import compileall
 import json
 import os
 import subprocess
@@ -24,6 +25,8 @@ SOURCES = ("src", "packages/moorage-auth/src")
 def compare(commit: str, benchmarks: Sequence[str], plan: Plan, scratch: str) -> list[Row]:
     with tempfile.TemporaryDirectory(prefix="moorage-bench-", dir=scratch or None) as name:
         checkout = extract(commit, Path(name))
+        for root in (ROOT, checkout):
+            compile_sources(root)
 
         options = ["--repetitions=1", f"--seconds={plan.seconds}", f"--scale={plan.scale}", f"--scratch={scratch}"]
         runs: dict[Path, list[dict[str, float]]] = {ROOT: [], checkout: []}
@@ -48,13 +51,19 @@ def extract(commit: str, folder: Path) -> Path:
     return folder
 
 
+def compile_sources(root: Path) -> None:
+    """Write the bytecode in advance, because compiling would add to the time and memory of one side's first run."""
+    for source in SOURCES:
+        compileall.compile_dir(root / source, quiet=1)
+
+
 def using(root: Path) -> dict[str, str]:
     """The environment in which a process imports the source of this checkout."""
     return os.environ | {"PYTHONPATH": os.pathsep.join(str(root / source) for source in SOURCES)}
 
 
 def _figures(root: Path, arguments: Sequence[str], file: Path) -> dict[str, float]:
-    command = [sys.executable, "-m", "bench", *arguments, f"--figures={file}"]
+    command = [sys.executable, "-m", "bench", *arguments, "--without-kopf", f"--figures={file}"]
     subprocess.run(command, cwd=ROOT, env=using(root), stdout=subprocess.DEVNULL, check=True)
     return json.loads(file.read_text())
 

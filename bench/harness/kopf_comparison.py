@@ -1,7 +1,8 @@
-"""Compare Moorage with an equivalent kopf operator by running them in turn against the same servers.
+"""Compare Moorage with two kopf operators: a minimal one, and a full one that also does Moorage's checks.
 
-The result is Ready objects per CPU-second of the operator process. Objects are created while the operator runs. CPU
-time counts from before the first is created until two seconds after the last is Ready.
+The result is Ready objects per CPU-second of the operator process. The sides run in turn, each with fresh servers.
+Objects are created while the operator runs. CPU time counts from before the first is created until all are Ready and
+the operator is idle, as `idle.py` defines it. A run fails if a side left out any of its work.
 """
 
 from __future__ import annotations
@@ -11,8 +12,9 @@ import json
 import shlex
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -20,6 +22,7 @@ from typing import Any
 from tests.real.process import Command, Process
 
 from bench.harness import subprocesses
+from bench.harness.idle import cpu_when_idle
 from bench.harness.machine import cpu_seconds
 from bench.harness.plan import Plan, alternated
 from bench.harness.servers import ApiServer
@@ -28,12 +31,17 @@ from moorage.core.meta import JsonObject
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import AlreadyExists, Expired, NotFound
-from moorage.kube.resources import CRDS
+from moorage.kube.resources import CORE_EVENTS, CRDS, SECRETS
 from moorage.schema.kind import Kind
 
 DEFAULT_PEER = f"{shlex.quote(sys.executable)} -m kopf run --quiet --namespace {{namespace}} {{file}}"
-SIDES = ("ours", "peer")
-"""Moorage and kopf. Each side's name is also its namespace."""
+OURS = "ours"
+MINIMAL = "minimal"
+FULL = "full"
+SIDES = (MINIMAL, OURS, FULL)
+"""Each side's name is also its namespace. Moorage runs between its peers, so that both pairs are close in time."""
+GOALS = {MINIMAL: 1.0, FULL: 1.5}
+WORKING = "verdict Working"
 SETTLE_SECONDS = 2.0
 
 
@@ -43,57 +51,106 @@ class Comparison:
 
     Attributes:
         controllers: space-separated modules for Moorage to run, each with a CONTROLLER.
-        peer: the file that kopf runs.
+        peers: the file that kopf runs, by side.
         build: builds an object from a side's name and an eight-digit number.
         plural: the name of the objects in the table.
-        goal: the target ratio against kopf.
+        resync: the seconds after which Moorage and the full peer first resync.
+        work: the results that every side must produce for each object.
+        checks: the further results that Moorage and the full peer must produce for each object.
     """
 
     kind: Kind[Any]
     controllers: str
-    peer: Path
+    peers: Mapping[str, Path]
     build: Callable[[str, str], JsonObject]
     plural: str
-    goal: float
+    resync: float
+    work: tuple[str, ...]
+    checks: tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class Setup:
-    """The setup of one repetition: API server, object count, directory and the operators' environment."""
+    """The setup of one run. `remote_work` counts the results in Keystone or Pocket-ID, by name."""
 
     api: ApiServer
     count: int
     folder: Path
     environment: Mapping[str, str] = field(default_factory=dict)
+    remote_work: Callable[[], Mapping[str, int]] = dict
 
 
-Repetition = Callable[[Plan, Path, int, tuple[str, ...]], dict[str, float]]
-"""Starts the servers in a directory, runs the sides in the given order and returns each one's Ready per CPU-second."""
+Prepare = Callable[[Path, int, str], AbstractContextManager[Setup]]
+"""Starts the servers in a directory, for a number of objects and a side."""
 
 
-def row(plan: Plan, comparison: Comparison, count: int, repetition: Repetition) -> Row:
-    """Report the median of the paired runs."""
-    rates: dict[str, list[float]] = {side: [] for side in SIDES}
+def rows(plan: Plan, comparison: Comparison, count: int, prepare: Prepare) -> list[Row]:
+    """Report the median of the paired runs against each peer."""
+    sides = (OURS,) if plan.without_kopf else SIDES
+    rates: dict[str, list[float]] = {side: [] for side in sides}
     for round_ in range(plan.long_repetitions):
-        found = repetition(plan, plan.folder / f"round-{round_}", count, tuple(alternated(SIDES, round_)))
-        for side in SIDES:
-            rates[side].append(found[side])
-    ratio = paired(rates["ours"], rates["peer"])
-    raw = {"ratio": ratio} | {f"{side} Ready/CPU-s": spread(rates[side]) for side in SIDES}
+        for side in alternated(sides, round_):
+            with prepare(plan.folder / f"{side}-{round_}", count, side) as setup:
+                rates[side].append(run(plan, comparison, setup, side))
+
     label = f"{count} {comparison.plural} Ready, per CPU-second of the operator"
-    return Row(
-        label, *ratio.sides("/CPU-s"), str(ratio), f">= {comparison.goal} x", ratio.at_least(comparison.goal), raw
-    )
+    if plan.without_kopf:
+        rate = spread(rates[OURS], "/CPU-s")
+        return [Row(label, str(rate), "-", "-", "-", None, {OURS: rate})]
+    return [_row(label, rates, peer) for peer in GOALS]
+
+
+def _row(label: str, rates: Mapping[str, list[float]], peer: str) -> Row:
+    ratio = paired(rates[OURS], rates[peer])
+    raw = {"ratio": ratio} | {side: spread(rates[side], "/CPU-s") for side in (OURS, peer)}
+    goal = GOALS[peer]
+    title = f"{label}, against {peer} kopf"
+    return Row(title, *ratio.sides("/CPU-s"), str(ratio), f">= {goal} x", ratio.at_least(goal), raw)
 
 
 def run(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> float:
     """Return one side's Ready objects per CPU-second."""
     with operator(plan, comparison, setup, side) as process:
+        resync_at = time.monotonic() + comparison.resync
         wait_until_idle(process.pid)
+
         before = cpu_seconds(process.pid)
         asyncio.run(converge(comparison, setup, side))
-        time.sleep(SETTLE_SECONDS)
-        return setup.count / (cpu_seconds(process.pid) - before)
+        used = cpu_when_idle(process.pid, resync_at=resync_at) - before
+
+        # An operator may finish queued work when it stops, which must not count as done.
+        done = {**asyncio.run(_stored_work(comparison, setup, side)), **setup.remote_work()}
+
+    # A run without kopf may measure a release that had no health checks.
+    needs_checks = side != MINIMAL and not plan.without_kopf
+    verify(side, done, comparison.work + comparison.checks if needs_checks else comparison.work, setup.count)
+    return setup.count / used
+
+
+def verify(side: str, done: Mapping[str, int], required: Iterable[str], count: int) -> None:
+    """Raise an error unless each required result exists for every object."""
+    missing = [f"{name} ({done.get(name, 0)} of {count})" for name in required if done.get(name, 0) < count]
+    if missing:
+        raise RuntimeError(f"{side}: the operator left out work: {', '.join(missing)}")
+
+
+async def _stored_work(comparison: Comparison, setup: Setup, side: str) -> Counter[str]:
+    """Count the objects for which the API server has each result."""
+    async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
+        objects = await client.list(comparison.kind.resource, side)
+        secrets = await client.list(SECRETS, side)
+        events = await client.list(CORE_EVENTS, side)
+
+    emitted = {(event["reason"], event["involvedObject"]["uid"]) for event in events.items}
+    done = Counter(f"Event {reason}" for reason, _ in emitted)
+
+    owners = {owner["uid"] for secret in secrets.items for owner in secret["metadata"].get("ownerReferences", ())}
+    for obj in objects.items:
+        done["Ready"] += is_ready(obj)
+        done["finalizer"] += bool(obj["metadata"].get("finalizers"))
+        done["Secret"] += obj["metadata"]["uid"] in owners
+        done[WORKING] += obj["status"].get("health", {}).get("verdict") == "Working"
+    return done
 
 
 @contextmanager
@@ -101,14 +158,14 @@ def operator(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> Ite
     """Run one side's operator for the duration of the block."""
     ready = setup.folder / f"{side}-ready"
     kubeconfig = str(setup.api.kubeconfig)
-    if side == "ours":
+    if side == OURS:
         spec = {"kubeconfig": kubeconfig, "namespace": side, "ready": str(ready), "controllers": comparison.controllers}
         with subprocesses.serving(
             "harness.operator", spec, setup.folder, ready=ready, environment=setup.environment
         ) as process:
             yield process
         return
-    command = (plan.peer_command or DEFAULT_PEER).format(namespace=side, file=comparison.peer)
+    command = (plan.peer_command or DEFAULT_PEER).format(namespace=side, file=comparison.peers[side])
     variables = {"KUBECONFIG": kubeconfig, "BENCH_READY": str(ready)}
     process = Command(
         "kopf", shlex.split(command), setup.folder, subprocesses.ENVIRONMENT | dict(setup.environment) | variables
@@ -121,7 +178,7 @@ def operator(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> Ite
 
 
 def wait_until_idle(pid: int) -> None:
-    """Wait until the process uses almost no CPU for a second."""
+    """Wait for the end of a process's start-up, when it uses almost no CPU for a second."""
     while True:
         before = cpu_seconds(pid)
         time.sleep(1.0)
@@ -133,7 +190,9 @@ async def converge(comparison: Comparison, setup: Setup, side: str) -> None:
     """Create the objects and wait until all are Ready."""
     waiting = {comparison.build(side, f"{number:08d}")["metadata"]["name"] for number in range(setup.count)}
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        creating = asyncio.create_task(asyncio.to_thread(subprocesses.run, "harness.load", _load_spec(comparison, setup, side)))
+        creating = asyncio.create_task(
+            asyncio.to_thread(subprocesses.run, "harness.load", _load_spec(comparison, setup, side))
+        )
         async with asyncio.timeout(600):
             while waiting:  # a busy kube-apiserver closes a watch that falls behind
                 await _watch_until_ready(client, comparison.kind, side, waiting)

@@ -5,18 +5,17 @@ from __future__ import annotations
 import os
 import platform
 import subprocess
+import time
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from moorage import __version__
 
-_TICKS = os.sysconf("SC_CLK_TCK")
-
 
 def cpu_seconds(pid: int) -> float:
     """Return the user and system CPU time of a process, including all its threads."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / _TICKS
+    # This is the ID that clock_getcpuclockid returns on Linux. /proc counts in steps of 10 ms, too coarse for a short run.
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def rss_mib(pid: int, *, peak: bool = False) -> float:

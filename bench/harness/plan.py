@@ -21,6 +21,7 @@ class Plan:
         scale: multiplier for object counts; 1 is full size.
         peer_url, peer_token: an existing kube-apiserver. If empty, one is started.
         peer_command: the command that starts the kopf operator; {namespace} and {file} are filled in.
+        without_kopf: measure only Moorage in `converge` and `pocketid`.
     """
 
     folder: Path
@@ -30,6 +31,7 @@ class Plan:
     peer_url: str = ""
     peer_token: str = ""
     peer_command: str = ""
+    without_kopf: bool = False
 
     @property
     def long_repetitions(self) -> int:

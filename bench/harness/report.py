@@ -28,7 +28,8 @@ SECTIONS = {
     ),
     "Sizing a delegation service": (sizing.EXAMPLE, {"delegation": [sizing.PREFIX]}),
     "Keystone": (
-        "The baseline is an operator written with kopf that makes nearly the same requests, or a path without login.",
+        "The minimal kopf operator only creates each domain and reports it. The full one also probes the directory and\n"
+        "looks up a user, as Moorage does. CPU time counts until the operator is idle. The baseline of a token is a path without login.",
         {
             "converge": ["backends Ready"],
             "federation": ["with Keystone"],
@@ -39,8 +40,9 @@ SECTIONS = {
         {"cinder": ["operator CPU"]},
     ),
     "Pocket-ID": (
-        "The baseline is an operator written with kopf that makes nearly the same requests. Pocket-ID is simulated.",
-        {"pocketid": ["per CPU-second", ": CPU"], "scale": ["2500 OIDC clients"]},
+        "The minimal kopf operator only creates and updates clients, and is also the baseline on kube-apiserver. The full one also\n"
+        "looks for existing clients and watches their Secrets, as Moorage does. Pocket-ID is simulated.",
+        {"pocketid": ["per CPU-second"], "resync": [": CPU"], "scale": ["2500 OIDC clients"]},
     ),
     "Delegation": (
         "Keystone has one worker and is the limit of every row that uses it. Every token is audited durably.",
@@ -97,8 +99,8 @@ Use these figures to size a deployment. For Keystone's and Cinder's own pods, se
 
 All figures come from one run of `{command}` on {datetime.now(UTC):%Y-%m-%d}. Both sides of a comparison ran in turn on the same machine,
 which also generated the load. Each ratio is the median of the pairs, and its row shows that pair's figures. The range after it holds
-the middle half of the pairs, or all of them if there are fewer than five. A ratio without a range comes from a single pair, and is
-less certain. Other figures are medians. On a virtual machine, a rate can vary severalfold between repetitions, so rely on the ratios.
+the middle half of the pairs, or all of them if there are fewer than five. A difference counts only if that range excludes 1, so a single
+pair cannot show one. Other figures are medians. On a virtual machine, a rate can vary severalfold between repetitions, so rely on the ratios.
 
 {facts}
 

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
-import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -13,7 +11,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from tests.real.kubernetes import kubernetes, write_kubeconfig
-from tests.real.process import Process, poll
+from tests.real.process import Process
 
 from bench.harness import subprocesses
 from bench.harness.machine import cpu_seconds
@@ -40,12 +38,7 @@ class ApiServer:
 
     def stats(self) -> dict[str, Any]:
         """Return the embedded server's commit count and revision."""
-        path = self.ready.with_suffix(".stats")
-        path.unlink(missing_ok=True)
-        os.kill(self.processes[0].pid, signal.SIGUSR1)
-        poll(path.exists, what="statistics of the store")
-        stats: dict[str, Any] = json.loads(path.read_text())
-        return stats
+        return subprocesses.stats(self.processes[0], self.ready)
 
 
 @contextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
@@ -11,7 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from tests.real.process import Command, Process
+from tests.real.process import Command, Process, poll
 
 ROOT = Path(__file__).parents[2]
 ENVIRONMENT = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, [str(ROOT), os.environ.get("PYTHONPATH")]))}
@@ -35,6 +36,15 @@ def serving(
         yield process
     finally:
         process.stop()
+
+
+def stats(server: Process, ready: Path) -> dict[str, Any]:
+    """Signal a server to write its statistics next to the file `ready`, and return them."""
+    path = ready.with_suffix(".stats")
+    path.unlink(missing_ok=True)
+    os.kill(server.pid, signal.SIGUSR1)
+    poll(path.exists, what="statistics of a server")
+    return json.loads(path.read_text())
 
 
 def run(module: str, spec: Mapping[str, Any]) -> Any:

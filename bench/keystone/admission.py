@@ -16,7 +16,7 @@ from tests.real.certificates import Authority
 from tests.real.ports import free_port
 
 from bench.harness import subprocesses
-from bench.harness.kopf_comparison import SIDES, install_crds
+from bench.harness.kopf_comparison import OURS, install_crds
 from bench.harness.machine import cpu_seconds
 from bench.harness.plan import Plan
 from bench.harness.servers import ApiServer, create_namespace, embedded_server
@@ -32,7 +32,6 @@ from moorage.kube.config import load_kubeconfig
 PEER_RATE = 980.0
 SIBLINGS = 200
 CONNECTIONS = 32
-SIDE = SIDES[0]
 
 
 def measure(plan: Plan) -> list[Row]:
@@ -90,7 +89,7 @@ def _row(plan: Plan, target: Target, pid: int, mode: str) -> Row:
 def _load_spec(target: Target, mode: str, seconds: float) -> dict[str, Any]:
     admission = next(item for item in ADMISSIONS if item.kind is BACKEND)
     rt = BACKEND.resource
-    obj = backend(SIDE, "@@@@@@@@")
+    obj = backend(OURS, "@@@@@@@@")
     if mode == "validate":
         obj = admission.default(json.loads(json.dumps(obj)))
     request = {
@@ -98,7 +97,7 @@ def _load_spec(target: Target, mode: str, seconds: float) -> dict[str, Any]:
         "kind": {"group": rt.group, "version": rt.version, "kind": rt.kind},
         "resource": {"group": rt.group, "version": rt.version, "resource": rt.plural},
         "name": obj["metadata"]["name"],
-        "namespace": SIDE,
+        "namespace": OURS,
         "operation": "CREATE",
         "userInfo": {"username": "admin", "groups": ["system:masters"]},
         "object": obj,
@@ -115,6 +114,6 @@ async def _create_siblings(api: ApiServer) -> None:
     """Create the CRDs and 200 backends in one namespace."""
     async with Client(load_kubeconfig(str(api.kubeconfig))) as client:
         await install_crds(client, KEYSTONE, BACKEND)
-        await asyncio.to_thread(create_namespace, api, SIDE)
+        await asyncio.to_thread(create_namespace, api, OURS)
         for number in range(SIBLINGS):
-            await client.create(BACKEND.resource, backend(SIDE, f"{number:08d}"))
+            await client.create(BACKEND.resource, backend(OURS, f"{number:08d}"))

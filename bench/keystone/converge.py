@@ -1,13 +1,13 @@
-"""Ready backends per CPU-second of the operator process, compared with a kopf operator that makes the same writes.
+"""Ready backends per CPU-second of the operator process, compared with a minimal and a full kopf operator.
 
-Each repetition starts a fresh embedded API server and a request-counting stub Keystone in separate processes. The two
-operators use them in turn, and the order alternates between repetitions. Backends are created while the operator runs.
-CPU time counts from before the first is created until two seconds after the last is Ready, which lets Events be
-written. Waiting until the operator is idle would also count Moorage's later probes of LDAP servers that refuse
-connections, which the peer never makes. The Keystone controller's work (projection and rollout) is prepared in advance,
-so one reconcile makes a backend Ready.
+Each run starts an embedded API server and a stub Keystone in separate processes. The Keystone controller's work
+(projection and rollout) is prepared in advance, so one reconcile makes a backend Ready. The directory refuses
+connections, so a probe is one connection attempt, and the verdict comes from a user lookup through Keystone.
 
-See profiles/operators.md for the profile.
+Every side adds a finalizer, creates the domain, writes the status and emits an Event. Moorage and the full peer also
+check the rollout, probe the directory, look up a user and their groups, and report the results.
+
+See harness/kopf_comparison.py for the measurement, and profiles/operators.md for the profile.
 """
 
 from __future__ import annotations
@@ -17,16 +17,17 @@ import base64
 import random
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from bench.harness import kopf_comparison, subprocesses
-from bench.harness.kopf_comparison import SIDES, Comparison, Setup
+from bench.harness.kopf_comparison import FULL, MINIMAL, WORKING, Comparison, Setup
 from bench.harness.plan import Plan
 from bench.harness.servers import embedded_server
 from bench.harness.table import Row
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.render import Projected, project
-from moorage.keystone.backend.settings.render_inputs import RenderInputs
+from moorage.keystone import KINDS
+from moorage.keystone.backend.render import Projected, RenderInputs, project
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
@@ -35,28 +36,25 @@ from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Compare the two operators."""
-    return [kopf_comparison.row(plan, BACKENDS, plan.count(2000), _repetition)]
-
-
-def _repetition(plan: Plan, folder: Path, count: int, order: tuple[str, ...]) -> dict[str, float]:
+    """Compare the three operators."""
     bind = {"username": b"cn=svc,dc=corp", "password": b"bind-password"}
-    with prepared(folder, count, BACKENDS, bind) as setup:
-        return {side: kopf_comparison.run(plan, BACKENDS, setup, side) for side in order}
+    return kopf_comparison.rows(plan, BACKENDS, plan.count(1000), partial(prepared, comparison=BACKENDS, bind=bind))
 
 
 @contextmanager
-def prepared(folder: Path, count: int, comparison: Comparison, bind: dict[str, bytes]) -> Iterator[Setup]:
+def prepared(folder: Path, count: int, side: str, comparison: Comparison, bind: dict[str, bytes]) -> Iterator[Setup]:
     """Start the servers, with a Keystone that already mounts the backends' files. `bind` is their Secret's data."""
     block = f"127.{random.randint(64, 95)}.{random.randint(0, 255)}"
-    addresses = {side: f"{block}.{10 + at}" for at, side in enumerate(SIDES)}
-    keystone = {"addresses": list(addresses.values()), "port": 5000, "ready": str(folder / "keystone-ready")}
+    address = f"{block}.10"
+    ready = folder / "keystone-ready"
+    spec = {"address": address, "port": 5000, "ready": str(ready)}
     with (
         embedded_server(folder, cidr=f"{block}.0/24") as api,
-        subprocesses.serving("keystone.stub_keystone", keystone, folder, ready=folder / "keystone-ready"),
+        subprocesses.serving("keystone.stub_keystone", spec, folder, ready=ready) as keystone,
     ):
-        setup = Setup(api, count, folder, {"BENCH_KEYSTONE": f"http://{addresses['peer']}:5000/v3"})
-        asyncio.run(_prepare(setup, addresses, comparison, bind))
+        environment = {"BENCH_KEYSTONE": f"http://{address}:5000/v3"}
+        setup = Setup(api, count, folder, environment, partial(subprocesses.stats, keystone, ready))
+        asyncio.run(_prepare(setup, side, address, comparison, bind))
         yield setup
 
 
@@ -77,15 +75,14 @@ def backend(side: str, number: str) -> JsonObject:
     }
 
 
-async def _prepare(setup: Setup, addresses: dict[str, str], comparison: Comparison, bind: dict[str, bytes]) -> None:
+async def _prepare(setup: Setup, side: str, address: str, comparison: Comparison, bind: dict[str, bytes]) -> None:
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        await kopf_comparison.install_crds(client, KEYSTONE, BACKEND)
-        for side in SIDES:
-            await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": side}})
-            await _create_keystone(client, side, addresses[side])
-            await _create_secret(client, side, "bind", bind)
-            backends = [comparison.build(side, f"{number:08d}") for number in range(setup.count)]
-            await _create_deployment(client, side, backends, bind)
+        await kopf_comparison.install_crds(client, *KINDS)
+        await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": side}})
+        await _create_keystone(client, side, address)
+        await _create_secret(client, side, "bind", bind)
+        backends = [comparison.build(side, f"{number:08d}") for number in range(setup.count)]
+        await _create_deployment(client, side, backends, bind)
 
 
 async def _create_keystone(client: Client, side: str, address: str) -> None:
@@ -136,5 +133,12 @@ async def _create_deployment(client: Client, side: str, backends: list[JsonObjec
 
 
 BACKENDS = Comparison(
-    BACKEND, "moorage.keystone.backend.controller", Path(__file__).with_name("peer_kopf.py"), backend, "backends", 1.5
+    kind=BACKEND,
+    controllers="moorage.keystone.backend.controller",
+    peers={MINIMAL: Path(__file__).with_name("peer_kopf.py"), FULL: Path(__file__).with_name("peer_kopf_full.py")},
+    build=backend,
+    plural="backends",
+    resync=60.0,
+    work=("finalizer", "domain", "Ready", "Event DomainCreated"),
+    checks=("Event DirectoryProbeFailed", "user lookup", "group lookup", WORKING),
 )

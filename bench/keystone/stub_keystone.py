@@ -1,7 +1,6 @@
-"""A subprocess that serves the tests' stub Keystone on Service addresses and counts requests.
+"""A subprocess that serves the tests' stub Keystone on a Service address.
 
-Takes {addresses, port, ready}. On SIGUSR1 it writes request counts by method, with logins counted separately, to
-`ready` with the suffix `.stats`, and resets them.
+Takes {address, port, ready}. On SIGUSR1 it writes the counts of the operator's work to `ready` with the suffix `.stats`.
 """
 
 from __future__ import annotations
@@ -26,9 +25,19 @@ class KeystoneWithUsers(StubKeystone):
     def routes(self) -> list[web.RouteDef]:
         return [*super().routes(), web.get("/v3/users", _users), web.get("/v3/users/{id}/groups", _groups)]
 
+    def work(self) -> dict[str, int]:
+        """Count the created domains and the lookups. A lookup's URL is unique to its domain, and counts once."""
+        urls = {url for _, url, _ in self.accepted}
+        return {
+            "domain": len(self.domains.keys() - {"default"}),
+            "user lookup": sum(url.startswith("/v3/users?") for url in urls),
+            "group lookup": sum(url.endswith("/groups") for url in urls),
+        }
+
 
 async def _users(request: web.Request) -> web.Response:
-    return web.json_response({"users": [{"id": "0" * 64, "name": request.query["name"]}]})
+    user = {"id": request.query["domain_id"].zfill(64), "name": request.query["name"]}
+    return web.json_response({"users": [user]})
 
 
 async def _groups(_request: web.Request) -> web.Response:
@@ -37,16 +46,9 @@ async def _groups(_request: web.Request) -> web.Response:
 
 async def _serve(spec: dict[str, Any]) -> None:
     ready, stopped, loop = Path(spec["ready"]), asyncio.Event(), asyncio.get_running_loop()
-    async with KeystoneWithUsers() as stub:
-        for address in spec["addresses"]:
-            await web.TCPSite(stub._runner, address, spec["port"]).start()
-
-        def stats() -> None:
-            write_json(ready.with_suffix(".stats"), stub.count())
-            stub.requests.clear()
-
+    async with KeystoneWithUsers(host=spec["address"], port=spec["port"]) as stub:
         loop.add_signal_handler(signal.SIGTERM, stopped.set)
-        loop.add_signal_handler(signal.SIGUSR1, stats)
+        loop.add_signal_handler(signal.SIGUSR1, lambda: write_json(ready.with_suffix(".stats"), stub.work()))
         write_json(ready, {})
         await stopped.wait()
 

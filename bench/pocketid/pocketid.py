@@ -1,15 +1,11 @@
-"""Ready OIDC clients per CPU-second of the operator, and the cost per minute of clients that are already Ready.
+"""Ready OIDC clients per CPU-second of the operator, compared with a minimal and a full kopf operator.
 
-The baseline is a kopf operator that makes the same calls. A fake Pocket-ID (tests/fakes/pocketid) and the API server
-run in separate processes. Logos are disabled because they would add a call and a download per client on both sides.
-Each client takes one POST to create it, another for its first secret and one read. In Kubernetes it takes a finalizer,
-a Secret, one status write and two Events.
+A fake Pocket-ID (tests/fakes/pocketid) and the API server run in separate processes. Logos are disabled because they
+would add a call and a download per client on every side. Each client takes one POST to create it, another for its first
+secret and one read. In Kubernetes it takes a finalizer, a Secret, one status write and two Events. Moorage and the full
+peer also probe the instance, list the existing clients, watch the Secrets and write a verdict.
 
-The steady-state minute starts 75 s after the last client is Ready, so that it includes every client's resync (they were
-created together and resync every 120 s). It reports the operator's CPU time, the requests logged by the fake and the
-revisions added to the API server's store.
-
-See profiles/operators.md for the profile.
+See harness/kopf_comparison.py for the measurement, and profiles/operators.md for the profile.
 """
 
 from __future__ import annotations
@@ -17,7 +13,6 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
-import time
 import urllib.request
 from collections import Counter
 from collections.abc import Iterator
@@ -29,11 +24,10 @@ from tests.fakes.pocketid import API_KEY
 from tests.real.ports import free_port
 
 from bench.harness import kopf_comparison, subprocesses
-from bench.harness.kopf_comparison import SIDES, Comparison, Setup
-from bench.harness.machine import cpu_seconds
+from bench.harness.kopf_comparison import FULL, MINIMAL, WORKING, Comparison, Setup
 from bench.harness.plan import Plan
 from bench.harness.servers import ApiServer, create_namespace, embedded_server
-from bench.harness.table import Row, format_number, spread
+from bench.harness.table import Row
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -42,70 +36,17 @@ from moorage.pocketid import KINDS
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
-STEADY_CLIENTS = 500
-WAIT_SECONDS = 75.0
-"""Between the last client becoming Ready and the measured minute."""
-MINUTE = 60.0
-PAGE_SIZE = 100
-
 
 def measure(plan: Plan) -> list[Row]:
-    """Run the comparison, then measure the steady-state minute."""
-    return [
-        kopf_comparison.row(plan, CLIENTS, plan.count(1000), _repetition),
-        *steady(plan, plan.count(STEADY_CLIENTS)),
-    ]
-
-
-def _repetition(plan: Plan, folder: Path, count: int, order: tuple[str, ...]) -> dict[str, float]:
-    rates = {}
-    for side in order:  # one fake per side, so neither lists the other's clients
-        with _setup(folder / side, count, side) as setup:
-            rates[side] = kopf_comparison.run(plan, CLIENTS, setup, side)
-    return rates
-
-
-def steady(plan: Plan, count: int) -> list[Row]:
-    side = SIDES[0]
-    with (
-        _setup(plan.folder / "steady", count, side) as setup,
-        kopf_comparison.operator(plan, CLIENTS, setup, side) as process,
-    ):
-        asyncio.run(kopf_comparison.converge(CLIENTS, setup, side))
-        initial_requests = _journal(setup)
-        time.sleep(WAIT_SECONDS)
-        _clear_journal(setup)
-        cpu, revision = cpu_seconds(process.pid), setup.api.stats()["revision"]
-        time.sleep(MINUTE)
-        share = (cpu_seconds(process.pid) - cpu) / MINUTE * 100
-        writes, steady_requests = setup.api.stats()["revision"] - revision, _journal(setup)
-    pages = -(-count // PAGE_SIZE)
-    per_client = (
-        sum(
-            calls
-            for (method, path), calls in initial_requests.items()
-            if path != "/api/oidc/clients" or method == "POST"
-        )
-        / count
-    )
-    request_count = sum(steady_requests.values())
-    cpu_share, label = spread([share], "%"), f"{count} Ready clients, one minute that includes their resync"
-    return [
-        Row("Pocket-ID requests for each client until it is Ready", format_number(per_client), "", format_number(per_client), "<= 3",
-            per_client < 3.05, {"requests": spread([per_client])}),
-        Row(f"{label}: CPU", str(cpu_share), "", str(cpu_share), "< 2 %", share < 2, {"share of a core": cpu_share}),
-        Row(f"{label}: requests to Pocket-ID", format_number(request_count), "", f"{request_count} for {pages} pages and the version",
-            f"<= {pages + 1}", request_count <= pages + 1, {"requests": spread([request_count])}),
-        Row(f"{label}: writes to the API server", format_number(writes), "", format_number(writes), "0", writes == 0,
-            {"writes": spread([writes])}),
-    ]  # fmt: skip
+    """Compare the three operators."""
+    return kopf_comparison.rows(plan, CLIENTS, plan.count(1000), prepared)
 
 
 # --- initial state
 
 
 @contextmanager
-def _setup(folder: Path, count: int, side: str) -> Iterator[Setup]:
+def prepared(folder: Path, count: int, side: str) -> Iterator[Setup]:
     """Start an empty fake, and an API server with the CRDs and an instance."""
     with embedded_server(folder) as api, prepared_setup(api, folder / "fake", count, side) as setup:
         yield setup
@@ -120,7 +61,7 @@ def prepared_setup(api: ApiServer, folder: Path, count: int, side: str) -> Itera
     url = f"http://127.0.0.1:{port}"
     with subprocesses.serving("pocketid.pocketid_fake", {"port": port, "ready": str(ready)}, folder, ready=ready):
         environment = {"BENCH_POCKETID": url, "BENCH_API_KEY": API_KEY, "AUTOGENERATE_LOGOS": "false"}
-        setup = Setup(api, count, folder, environment)
+        setup = Setup(api, count, folder, environment, lambda: _work(url, count))
         create_namespace(api, side)
         asyncio.run(_prepare(setup, side))
         yield setup
@@ -151,25 +92,39 @@ def build_client(side: str, number: str) -> JsonObject:
 
 
 CLIENTS = Comparison(
-    CLIENT,
-    "moorage.pocketid.instance.controller moorage.pocketid.oidcclient.controller",
-    Path(__file__).with_name("peer_kopf_pocketid.py"),
-    build_client,
-    "OIDC clients",
-    1.3,
+    kind=CLIENT,
+    controllers="moorage.pocketid.instance.controller moorage.pocketid.oidcclient.controller",
+    peers={MINIMAL: Path(__file__).with_name("peer_kopf.py"), FULL: Path(__file__).with_name("peer_kopf_full.py")},
+    build=build_client,
+    plural="OIDC clients",
+    resync=120.0,
+    work=("finalizer", "client", "client secret", "Secret", "Ready", "Event ClientCreated", "Event SecretCreated"),
+    checks=("instance probe", "name lookup", WORKING),
 )
 
 
 # --- the fake's journal
 
 
-def _journal(setup: Setup) -> Counter[tuple[str, str]]:
+def _work(url: str, count: int) -> dict[str, int]:
+    """Count the operator's work. One probe or one list serves all `count` clients."""
+    requests = journal(url)
+    return {
+        "client": requests["POST", "/api/oidc/clients"],
+        "client secret": sum(
+            requests[method, route] for method, route in requests if method == "POST" and route.endswith("/secrets")
+        ),
+        "instance probe": count if requests["GET", "/api/version/current"] else 0,
+        "name lookup": count if requests["GET", "/api/oidc/clients"] else 0,
+    }
+
+
+def journal(url: str) -> Counter[tuple[str, str]]:
     """Count requests by method and route."""
-    with urllib.request.urlopen(f"{setup.environment['BENCH_POCKETID']}/_fake/journal") as response:
+    with urllib.request.urlopen(f"{url}/_fake/journal") as response:
         entries: list[dict[str, Any]] = json.load(response)["entries"]
     return Counter((entry["method"], entry["route"]) for entry in entries)
 
 
-def _clear_journal(setup: Setup) -> None:
-    url = f"{setup.environment['BENCH_POCKETID']}/_fake/journal"
-    urllib.request.urlopen(urllib.request.Request(url, method="DELETE")).close()
+def clear_journal(url: str) -> None:
+    urllib.request.urlopen(urllib.request.Request(f"{url}/_fake/journal", method="DELETE")).close()

@@ -1,4 +1,4 @@
-"""Time from an edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, compared with kopf.
+"""Time from an edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, against minimal kopf.
 
 Each size has a fresh kube-apiserver, and each operator its own namespace and fake Pocket-ID. Once all clients are
 Ready, the benchmark changes the callback URL of a random client five times per second, without waiting for earlier
@@ -28,7 +28,7 @@ from dataclasses import dataclass
 from tests.real.ports import free_port
 
 from bench.harness import kopf_comparison, subprocesses
-from bench.harness.kopf_comparison import SIDES, Setup
+from bench.harness.kopf_comparison import MINIMAL, OURS, Setup
 from bench.harness.machine import cpu_seconds, rss_mib
 from bench.harness.plan import Plan, alternated
 from bench.harness.servers import kube_apiserver
@@ -49,7 +49,7 @@ P95 = "edit to Ready, p95"
 FIGURES = {P50: "ms", P95: "ms", "operator CPU": "%", "operator RSS": "MiB"}
 RESTARTED = "just after a restart"
 HANGING = "while another instance hangs"
-OURS, PEER = SIDES
+SIDES = (OURS, MINIMAL)
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ def measure(plan: Plan) -> list[Row]:
         for name, unit in FIGURES.items():
             label = f"{count} OIDC clients on kube-apiserver: {name}"
             goal = 1 if (count, name) == (large, P95) else None
-            rows.append(_row(label, unit, samples[count, OURS, name], samples[count, PEER, name], goal))
+            rows.append(_row(label, unit, samples[count, OURS, name], samples[count, MINIMAL, name], goal))
 
     quiet = samples[large, OURS, P95]
     label = f"{large} OIDC clients: {P95}"

@@ -1,21 +1,11 @@
-"""The baseline: a small kopf operator that makes the same calls as Moorage and no unnecessary reads.
-
-It adds kopf's finalizer (by having a deletion handler), creates the client and its secret over HTTP, reads the client
-back, writes the credentials Secret, patches the status once with the same fields and emits two Events. It does less
-work than Moorage: it assumes that the name is free and lists nothing. After an edit, it updates the client, the Secret
-and the status, and emits one Event.
-
-    BENCH_POCKETID=http://... BENCH_API_KEY=... kopf run --namespace NAMESPACE bench/pocketid/peer_kopf_pocketid.py
-"""
+"""The code that both kopf operators for OIDC clients share. Importing it registers their common handlers."""
 
 from __future__ import annotations
 
 import base64
-import logging
 import os
 import ssl
 import tempfile
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -23,19 +13,17 @@ import aiohttp
 import kopf
 import yaml
 
+from bench.harness.kopf_peers import conditions, configure, now
+
 GROUP, VERSION, PLURAL = "pocketid.internal", "v1alpha1", "pocketidoidcclients"
 shared: dict[str, Any] = {}
 
 
 @kopf.on.startup()
 async def start(settings: kopf.OperatorSettings, **_: Any) -> None:
-    """Turn off work that Moorage does not do either: progress annotations and log lines posted as Events."""
-    settings.persistence.finalizer = "moorage.internal/bench-peer"
-    settings.persistence.progress_storage = kopf.AnnotationsProgressStorage()
-    settings.posting.loggers = False
-    settings.queueing.worker_limit, settings.queueing.idle_timeout = 64, 0.2
-    settings.posting.worker_limit, settings.posting.idle_timeout = 16, 0.2
-    logging.getLogger("kopf.objects").setLevel(logging.WARNING)
+    """Configure kopf and open the sessions."""
+    configure(settings)
+
     headers = {"X-API-Key": os.environ["BENCH_API_KEY"]}
     shared["pocketid"] = aiohttp.ClientSession(os.environ["BENCH_POCKETID"].rstrip("/") + "/", headers=headers)
     shared["kubernetes"] = _kubernetes(Path(os.environ["KUBECONFIG"]))
@@ -66,7 +54,7 @@ async def stop(**_: Any) -> None:
         await shared[name].close()
 
 
-def _desired_client(meta: Any, spec: Any) -> dict[str, Any]:
+def desired_client(meta: Any, spec: Any) -> dict[str, Any]:
     return {
         "name": meta["name"],
         "callbackURLs": list(spec["callbackUrls"]),
@@ -82,7 +70,7 @@ def _desired_client(meta: Any, spec: Any) -> dict[str, Any]:
 @kopf.on.update(GROUP, VERSION, PLURAL)
 async def update(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
     """Update the client, its Secret and the status."""
-    client = await _request("PUT", f"api/oidc/clients/{body['status']['clientID']}", _desired_client(meta, spec))
+    client = await request("PUT", f"api/oidc/clients/{body['status']['clientID']}", desired_client(meta, spec))
     data = {"callback_urls": base64.b64encode(str(list(spec["callbackUrls"])).encode()).decode()}
     path = f"api/v1/namespaces/{meta['namespace']}/secrets/{meta['name']}-oidc-credentials"
     headers = {"Content-Type": "application/merge-patch+json"}
@@ -93,26 +81,27 @@ async def update(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -
     kopf.event(body, type="Normal", reason="ClientUpdated", message=f"updated client {client['name']!r}")
 
 
-@kopf.on.create(GROUP, VERSION, PLURAL)
-async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
-    """Create the client and its secret, store them in a Secret and update the status."""
-    created = await _request("POST", "api/oidc/clients", _desired_client(meta, spec))
-    secret = await _request("POST", f"api/oidc/clients/{created['id']}/secrets", {})
-    await _store_secret(meta, spec, created["id"], secret)
-    client = await _request("GET", f"api/oidc/clients/{created['id']}")
-    _report(meta, patch, client)
-    for reason, message in (
-        ("ClientCreated", f"created client {client['name']!r} (id {client['id']})"),
-        ("SecretCreated", "stored a new client secret (initial)"),
-    ):
-        kopf.event(body, type="Normal", reason=reason, message=message)
+async def create_client(spec: Any, meta: Any, body: Any) -> dict[str, Any]:
+    client = await request("POST", "api/oidc/clients", desired_client(meta, spec))
+    message = f"created client {client['name']!r} (id {client['id']})"
+    kopf.event(body, type="Normal", reason="ClientCreated", message=message)
+    return client
+
+
+async def issue_secret(spec: Any, meta: Any, body: Any, patch: kopf.Patch, client_id: str) -> None:
+    """Create a client secret, store it in a Secret, read the client back and update the status."""
+    secret = await request("POST", f"api/oidc/clients/{client_id}/secrets", {})
+    await _store_secret(meta, spec, client_id, secret)
+
+    _report(meta, patch, await request("GET", f"api/oidc/clients/{client_id}"))
+    kopf.event(body, type="Normal", reason="SecretCreated", message="stored a new client secret (initial)")
 
 
 def _instance(meta: Any) -> dict[str, str]:
     return {"namespace": meta["namespace"], "name": "pocketid", "url": os.environ["BENCH_POCKETID"]}
 
 
-async def _request(method: str, path: str, body: Any = None) -> Any:
+async def request(method: str, path: str, body: Any = None) -> Any:
     async with shared["pocketid"].request(method, path, json=body) as response:
         response.raise_for_status()
         return await response.json()
@@ -153,7 +142,7 @@ async def _store_secret(meta: Any, spec: Any, id: str, secret: Any) -> None:
 
 
 def _report(meta: Any, patch: kopf.Patch, client: Any) -> None:
-    now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    created = now()
     patch.status["observedGeneration"] = meta["generation"]
     patch.status["clientID"], patch.status["name"], patch.status["clientType"] = (
         client["id"],
@@ -166,18 +155,9 @@ def _report(meta: Any, patch: kopf.Patch, client: Any) -> None:
         "clientSecretKey": "client_secret",
         "labels": ["managed-by"],
     }
-    patch.status["secrets"] = [{"created": now, "active": True, "current": True}]
-    patch.status["lastRotatedAt"], patch.status["instance"] = now, _instance(meta)
-    patch.status["conditions"] = [
-        {
-            "type": "Ready",
-            "status": "True",
-            "reason": "Reconciled",
-            "message": "Pocket-ID has the client as declared",
-            "observedGeneration": meta["generation"],
-            "lastTransitionTime": now,
-        }
-    ]
+    patch.status["secrets"] = [{"created": created, "active": True, "current": True}]
+    patch.status["lastRotatedAt"], patch.status["instance"] = created, _instance(meta)
+    patch.status["conditions"] = conditions(meta, ("Ready", True, "Reconciled", "Pocket-ID has the client as declared"))
 
 
 @kopf.on.delete(GROUP, VERSION, PLURAL)
