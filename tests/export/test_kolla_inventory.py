@@ -67,6 +67,8 @@ def test_broken_file_is_named_with_its_line(tmp_path):
         ("etc/kayobe/environments/staging/kolla", [], "Kayobe"),
         ("site/kolla", ["site/kolla.yml", "site/networks.yml"], "Kayobe"),
         ("environments/kolla", ["environments/kolla/configuration.yml"], "OSISM"),
+        ("environments/kolla/files", ["environments/kolla/configuration.yml"], "OSISM"),
+        ("lab/etc/kolla", ["environments/kolla/configuration.yml", "lab/etc/kolla/passwords.yml"], None),
         ("site/kolla", ["site/kolla.yml"], None),
     ],
 )
