@@ -69,3 +69,13 @@ def test_skipped_work_fails_the_run():
 
     with pytest.raises(RuntimeError, match=r"work: user lookup \(9 of 10\), group lookup \(0 of 10\)"):
         verify("full", done, ["domain", "user lookup", "group lookup"], 10)
+
+
+@pytest.mark.parametrize(
+    ("side", "work", "done"), [("ours", "Event Created", 999), ("full", "domain", 999), ("full", "Event Created", 989)]
+)
+def test_only_a_few_events_of_kopf_may_be_missing(side, work, done):
+    verify("full", {"Event Created": 999}, ["Event Created"], 1000)
+
+    with pytest.raises(RuntimeError):
+        verify(side, {work: done}, [work], 1000)

@@ -129,7 +129,13 @@ def run(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> float:
 
 def verify(side: str, done: Mapping[str, int], required: Iterable[str], count: int) -> None:
     """Raise an error unless each required result exists for every object."""
-    missing = [f"{name} ({done.get(name, 0)} of {count})" for name in required if done.get(name, 0) < count]
+
+    def needed(name: str) -> int:
+        """kopf drops an Event that it cannot post, as when its generated name is taken."""
+        may_be_dropped = side != OURS and name.startswith("Event ")
+        return count - count // 100 if may_be_dropped else count
+
+    missing = [f"{name} ({done.get(name, 0)} of {count})" for name in required if done.get(name, 0) < needed(name)]
     if missing:
         raise RuntimeError(f"{side}: the operator left out work: {', '.join(missing)}")
 
