@@ -139,7 +139,8 @@ def downloading(monkeypatch):
 
 async def test_download_runs_beside_the_base_stage_and_ends_with_its_failure(tmp_path, monkeypatch, downloading):
     async def fail_during_download(_build):
-        await asyncio.wait_for(downloading.wait(), 30)
+        async with asyncio.timeout(30):
+            await downloading.wait()
         raise ImageBuildError("image", "no mirror")
 
     monkeypatch.setattr(Build, "_debian", fail_during_download)
