@@ -59,7 +59,7 @@ _ALWAYS_UNSEEN: Final = (
     Gap(
         "skipped",
         "application credentials and trusts of other users",
-        "only those of administrators, and of federated users with direct roles, are checked for their roles",
+        "only those of administrators, and of federated users with direct roles, are read",
     ),
 )
 
