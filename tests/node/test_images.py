@@ -151,8 +151,19 @@ async def test_download_runs_beside_the_base_stage_and_ends_with_its_failure(tmp
 
 
 async def test_failed_download_is_left_to_the_python_stage(tmp_path, monkeypatch):
-    monkeypatch.setattr(Build, "_install_wheels", AsyncMock(side_effect=ImageBuildError("image", "no index")))
-    for stage in ("_debian", "_python", "_compile", "_finish", "_check"):
+    failed = asyncio.Event()
+
+    async def fail_download(*_):
+        failed.set()
+        raise ImageBuildError("image", "no index")
+
+    async def outlast_download(_build):
+        async with asyncio.timeout(30):
+            await failed.wait()
+
+    monkeypatch.setattr(Build, "_install_wheels", fail_download)
+    monkeypatch.setattr(Build, "_debian", outlast_download)
+    for stage in ("_python", "_compile", "_finish", "_check"):
         monkeypatch.setattr(Build, stage, AsyncMock())
 
     await Build(load(KEYSTONE), tmp_path, print).run()
