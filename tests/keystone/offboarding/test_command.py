@@ -43,6 +43,14 @@ def gaps(result):
     return {(gap["id"], gap["object"]) for gap in result["notSeen"]}
 
 
+def test_roles_of_a_credential_are_sorted(fake, run):
+    """Keystone returns them in no fixed order."""
+    roles = [{"name": "reader"}, {"name": "member"}]
+    fake.add(f"users/{fake.add_user('ann')}/application_credentials", "ci", name="ci", project_id="lab", roles=roles)
+
+    assert "member, reader" in run("ann", "--dry-run").stdout
+
+
 def test_nothing_changes_without_confirmation(fake, run):
     fake.add_access(fake.add_user("ann"))
     assert run("ann", given="y\n").returncode == 2

@@ -34,7 +34,7 @@ def _application_credentials(reader: Reader, account: Account) -> Iterator[Acces
         if has_ended(item):
             continue
 
-        roles = [role["name"] for role in item["roles"]]
+        roles = sorted(role["name"] for role in item["roles"])
         yield Access(
             Kind.APPLICATION_CREDENTIAL,
             item["id"],
