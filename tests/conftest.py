@@ -24,6 +24,7 @@ E2E_FIXTURES = frozenset({"machine", "real_keystone", "real_rule_processor"})
 """Fixtures that need root or Debian packages: the sandboxing node, Keystone and its rule processor."""
 CONTROLLER_TESTS = ("tests/cinder/", "tests/guarantees/", "tests/keystone/", "tests/pocketid/")
 
+pytest.register_assert_rewrite("tests.crashpoints")  # a failure then shows how the two states differ
 gc.set_threshold(20_000)  # as the command `moorage` does
 settings.register_profile("settled", deadline=None, derandomize=True)
 settings.register_profile("random", deadline=None)

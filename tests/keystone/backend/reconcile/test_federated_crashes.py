@@ -17,6 +17,8 @@ from moorage.runtime.context import ReconcileContext
 
 pytestmark = [pytest.mark.slow, pytest.mark.case("P5"), pytest.mark.timeout(900)]
 Step = Callable[[Harness], Awaitable[None]]
+NEW_NAMES = {"identityProviderName": "umbrella", "protocolID": "mapped"}
+RULES = [{"remote": [{"type": "HTTP_OIDC_SUB"}], "local": [{"user": {"name": "{0}"}}]}]
 GROUPS = [
     {"name": "eng", "roleAssignments": [{"role": "reader", "domain": True}]},
     {"name": "ops", "roleAssignments": [{"role": "member", "domain": True}]},
@@ -29,13 +31,12 @@ async def nothing(_: Harness) -> None:
 
 async def edited(env: Harness) -> None:
     """Change rules, groups and roles in one edit."""
-    rules = [{"remote": [{"type": "HTTP_OIDC_SUB"}], "local": [{"user": {"name": "{0}"}}]}]
-    await env.edit_forced(mappings=rules, groups=GROUPS)
+    await env.edit_forced(mappings=RULES, groups=GROUPS)
 
 
 async def renamed(env: Harness) -> None:
     """Rename the identity provider and the protocol in one edit."""
-    await env.edit_forced(oidc={"identityProviderName": "umbrella", "protocolID": "mapped"})
+    await env.edit_forced(oidc=NEW_NAMES)
 
 
 async def deleted(env: Harness) -> None:
@@ -133,13 +134,14 @@ async def test_rename_after_a_crash_leaves_no_orphans(tmp_path: Path) -> None:
         obj = await env.stored()
         assert obj is not None
         if obj["spec"]["oidc"]["identityProviderName"] == "acme":
-            await renamed(env)
-            await env.edit(groups=GROUPS)
+            await env.edit_forced(oidc=NEW_NAMES, mappings=RULES, groups=GROUPS)
         async with env.context(fence) as ctx:
             await _until_done(env, ctx)
 
     async def lasting(env: Harness) -> Any:
         found = await state(env)
+        assert found["granted"] == {("eng", "reader", ""), ("ops", "member", "")}
+
         found["groups"] = None  # groups are never deleted, so they depend on the crash point
         return found
 
