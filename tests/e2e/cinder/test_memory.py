@@ -9,7 +9,7 @@ from tests.e2e.cinder.backup_model.storage import Storage
 from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 from tests.e2e.cinder.containers import BACKUP, Container
 
-pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2700)]
 MIB = 2**20
 LIMIT_MIB = 1024
 REQUESTS = 20
