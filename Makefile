@@ -134,7 +134,8 @@ mutants: .venv/.ready  ## check that tests catch faults in the code that guards 
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/mutants.txt
 	@$(PY) -m tools.mutants $(MODULE)
 
-pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (fetched once, cached)
+pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (needs root; fetched once, cached)
+	@$(APT) $(PODS) slapd ldap-utils $(JAVA)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
 
 check: .venv/.ready  ## check formatting, lint, types, import layers and generated files
