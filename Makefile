@@ -160,7 +160,7 @@ dist: .venv/.ready  ## build the wheels, the agent's file and the chart package 
 	@ls "$(DIST)"
 
 bench: .venv/.ready  ## measure speed and memory as ratios against other tools
-	@$(APT) $(PODS) apache2-bin $(DATABASES) rabbitmq-server chromium
+	@$(APT) $(PODS) slapd apache2-bin $(DATABASES) rabbitmq-server chromium
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
 	@$(PY) tools/conformance.py etcd kubernetes hydra
 	@$(PY) -m bench
