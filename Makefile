@@ -176,7 +176,7 @@ cases: .venv/.ready  ## list the case IDs that no test covers
 
 lock: .tools/bin/uv  ## update the lock files (UPGRADE=1 takes the newest allowed versions)
 	@$(COMPILE) pyproject.toml --extra local --group dev -o locks/dev.txt
-	@$(COMPILE) pyproject.toml --extra local --group dev --group bench -o locks/bench.txt
+	@$(COMPILE) pyproject.toml --extra local --group dev --group bench --constraint locks/dev.txt -o locks/bench.txt
 	@$(COMPILE) pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
 	@$(COMPILE) --group soak --constraint locks/dev.txt -o locks/soak.txt
 	@$(COMPILE) --group mutants --constraint locks/dev.txt -o locks/mutants.txt
