@@ -5,6 +5,7 @@ from importlib import import_module
 import pytest
 from bench.__main__ import BENCHMARKS
 from bench.harness import report
+from bench.harness.plan import Plan
 from bench.harness.report import system_of
 from bench.harness.table import Row, paired
 
@@ -51,3 +52,8 @@ def test_tolerance_is_judged_by_the_median():
 @pytest.mark.slow
 def test_every_benchmark_can_be_loaded():
     assert all(callable(import_module(f"bench.{system_of(name)}.{name}").measure) for name in BENCHMARKS)
+
+
+@pytest.mark.parametrize(("repetitions", "pairs"), [(1, 1), (3, 3), (9, 3), (15, 5)])
+def test_short_run_keeps_a_range_for_the_headline(repetitions, pairs, tmp_path):
+    assert Plan(tmp_path, repetitions=repetitions).headline_repetitions == pairs

@@ -88,7 +88,7 @@ def rows(plan: Plan, comparison: Comparison, count: int, prepare: Prepare) -> li
     """Report the median of the paired runs against each peer."""
     sides = (OURS,) if plan.without_kopf else SIDES
     rates: dict[str, list[float]] = {side: [] for side in sides}
-    for round_ in range(plan.long_repetitions):
+    for round_ in range(plan.headline_repetitions):
         for side in alternated(sides, round_):
             with prepare(plan.folder / f"{side}-{round_}", count, side) as setup:
                 rates[side].append(run(plan, comparison, setup, side))

@@ -38,6 +38,11 @@ class Plan:
         """The repetitions of a run that takes minutes."""
         return max(1, self.repetitions // 3)
 
+    @property
+    def headline_repetitions(self) -> int:
+        """The repetitions of a long run whose ratio is a headline figure, and therefore needs a range."""
+        return max(self.long_repetitions, min(3, self.repetitions))
+
     def count(self, full_size: int) -> int:
         """Apply `scale` to an object count."""
         return max(10, int(full_size * self.scale))
