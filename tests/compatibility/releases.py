@@ -7,5 +7,6 @@ COMMITS = {
     "0.4.0": "681f8c6",
     "0.5.0": "72ea0cd",
     "0.6.0": "5ec033f",
+    "0.7.0": "48cd4ac",
 }
 RELEASES = tuple(COMMITS)

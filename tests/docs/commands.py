@@ -68,7 +68,7 @@ _ELLIPSIS_OR_AGE = re.compile(r"\.\.\.| \d+s ")
 def commands(page: str, heading: str = "") -> list[str]:
     """The commands of a page, or of the section under one heading, in their order."""
     text = _section(page, heading)
-    places = [(match.start(), _block_commands(match[1], match[2])) for match in _FENCE.finditer(text)]
+    places = [(match.start(), block_commands(match[1], match[2])) for match in _FENCE.finditer(text)]
     plain = _FENCE.sub(lambda match: " " * len(match[0]), text)
     for match in re.finditer(r"^    (\S.*)$", plain, re.MULTILINE):
         if match[1].split()[0] in PROGRAMS:
@@ -103,7 +103,7 @@ def missing_lines(shown: str, output: str) -> list[str]:
     return [line for line in shown.splitlines() if not re.search(pattern(line), output)]
 
 
-def _block_commands(language: str, block: str) -> list[str]:
+def block_commands(language: str, block: str) -> list[str]:
     if language in ("bash", "sh"):
         return list(_lines(block))
     if language == "yaml" and (name := _FILE_NAME.match(block)):

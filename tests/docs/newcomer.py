@@ -1,7 +1,4 @@
-"""Follow pages in an empty home directory, and compare each command's output with what the page shows.
-
-A YAML block that starts with `# In FILE` is merged into the last resource of that file.
-"""
+"""Follow pages in an empty home directory, and compare each command's output with what the page shows."""
 
 import re
 import subprocess
@@ -22,6 +19,31 @@ from moorage.node.images.store import default_cache
 
 EXIT_STATUSES = {r"^error:|^next: check|cannot log in \(": 1, "CUTS ACCESS": 4}
 """For a command whose output on the page has this pattern. Every other command must succeed."""
+AS_BOB = (
+    "--os-username bob --os-password bob-password --os-user-domain-name corp"
+    " --os-project-name research --os-project-domain-name corp"
+)
+
+
+def act_for_bob(shell, directory, *, after):
+    """The pages assume that Bob creates a credential, and that his entry is deleted before he is offboarded."""
+    if "--os-username alice" in after:
+        shell.run(f"openstack {AS_BOB} application credential create nightly-build")
+    elif "offboard bob" in after and "--dry-run" in after:
+        with directory.connection() as connection:
+            connection.delete("uid=bob,ou=people,dc=example,dc=org")
+
+
+def apply_edit(home, block):
+    """If a YAML block starts with `# In FILE`, merge it into the last resource of that file."""
+    name = re.match(r"# In (?:~/)?(\S+)\n", block)
+    if not name:
+        return
+
+    file = home / name[1]
+    *others, last = yaml.safe_load_all(file.read_text())
+    edited = merge_patch(last, yaml.safe_load(block))
+    file.write_text(yaml.safe_dump_all([*others, edited]))
 
 
 @dataclass
@@ -38,8 +60,8 @@ class Newcomer:
     def follow(self, page, language="bash"):
         """Yield each block after it has run, so that the caller can do the page's manual steps."""
         for (kind, block), (following, text) in pairwise([*fences(page), ("", "")]):
-            if kind == "yaml" and (name := re.match(r"# In (?:~/)?(\S+)\n", block)):
-                self._edit(self.home / name[1], block)
+            if kind == "yaml":
+                apply_edit(self.home, self._localized(block))
             elif kind == language:
                 self.run(block, shown=text if following == "text" else "")
                 yield block
@@ -71,11 +93,6 @@ class Newcomer:
 
         self.exports += [line for line in script.splitlines() if line.startswith("export ")]
         return done.returncode, done.stderr + done.stdout
-
-    def _edit(self, file, block):
-        *others, last = yaml.safe_load_all(file.read_text())
-        edited = merge_patch(last, yaml.safe_load(self._localized(block)))
-        file.write_text(yaml.safe_dump_all([*others, edited]))
 
     def _localized(self, text):
         for example, real in (self.addresses | {"/home/you": str(self.home)}).items():

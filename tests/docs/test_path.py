@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import requests
 from tests.docs.commands import ONE_MACHINE_PATH, blocks
-from tests.docs.newcomer import Newcomer
+from tests.docs.newcomer import Newcomer, act_for_bob
 from tests.e2e.federation.browser import Browser
 from tests.e2e.federation.federated_keystone import DASHBOARD, REDIRECT
 from tests.e2e.sign_on.cloud import GATEWAY
@@ -22,10 +22,6 @@ from tests.real.providers.oidc_provider import SECRET, oidc_provider
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 
 SUBJECT = "5f0c1b9e"
-AS_BOB = (
-    "--os-username bob --os-password bob-password --os-user-domain-name corp"
-    " --os-project-name research --os-project-domain-name corp"
-)
 
 
 @pytest.fixture
@@ -86,11 +82,7 @@ def provider(tmp_path, directory, reader, public_url):
 def test_from_the_tutorial_to_a_restore(reader, directory):
     for page in ONE_MACHINE_PATH:
         for block in reader.follow(page):
-            if "--os-username alice" in block:
-                reader.run(f"openstack {AS_BOB} application credential create nightly-build")
-            elif "offboard bob" in block and "--dry-run" in block:
-                with directory.connection() as connection:
-                    connection.delete("uid=bob,ou=people,dc=example,dc=org")
+            act_for_bob(reader, directory, after=block)
 
     # Both kinds of user log in to the restored machine.
     reader.run(blocks("docs/guides/ldap.md", "4. Log in")[-1])

@@ -25,11 +25,13 @@ HAS_JSON = tuple(
 
 @dataclass
 class RecordingShell:
-    """Only the docs' port is replaced. Exports persist, every prompt is confirmed, and `shell.log` has all output."""
+    """The docs' port is replaced. Exports persist, every prompt is confirmed, and `shell.log` has all output."""
 
     venv: Path
     home: Path
     port: int = field(default_factory=free_port)
+    replacements: dict[str, str] = field(default_factory=dict)
+    """Other text to replace, such as an example address. Results name each command as the page has it."""
     exports: list[str] = field(default_factory=list)
     results: list[Result] = field(default_factory=list)
 
@@ -57,7 +59,11 @@ class RecordingShell:
         self.results.append(Result(command, done.returncode, document))
 
     def run(self, command):
-        script = "\n".join([*self.exports, command.replace("5000", str(self.port))])
+        localized = command.replace("5000", str(self.port))
+        for example, real in self.replacements.items():
+            localized = localized.replace(example, real)
+
+        script = "\n".join([*self.exports, localized])
         environment = {name: value for name, value in user_environment().items() if not name.startswith("XDG_")}
         environment |= {"HOME": str(self.home), "PATH": f"{self.venv}/bin:{environment['PATH']}"}
 

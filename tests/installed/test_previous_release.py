@@ -9,7 +9,8 @@ import pytest
 import yaml
 from tests.compatibility.behavior import breaks
 from tests.compatibility.releases import COMMITS, RELEASES
-from tests.docs.commands import ROOT, blocks, commands
+from tests.docs.commands import ROOT, block_commands, blocks, commands, fences
+from tests.docs.newcomer import act_for_bob, apply_edit
 from tests.docs.reader import fill_in_directory
 from tests.installed.recording import RecordingShell
 from tests.real import glance
@@ -19,6 +20,18 @@ from uv import find_uv_bin
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 
+GUIDES = (
+    "everyday-commands",
+    "offboard",
+    "tutorial",
+    "one-machine",
+    "keystone",
+    "ldap",
+    "roles",
+    "not-ready",
+    "backup",
+)
+"""They follow the README in this order, on one machine."""
 AFTER_EACH_APPLY = ("status", "get keystones -A", "get idbackend -A", "lint --strict ~/cloud")
 EXISTING_CLOUD = ("Preview a change", "2. Attach the directory", "Preview a change", "4. Detach")
 LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso")
@@ -27,6 +40,8 @@ FAILURES_IN_THE_PAGES = [
     ("moorage keystone explain-login zoidberg", 1),
     ("moorage apply --wait -f ~/cloud", 1),
     ("moorage status", 1),
+    ("moorage apply --wait -f ~/cloud", 1),
+    ("moorage keystone explain-login alice@example.org --backend corp", 1),
     ("moorage plan cloud --os-cloud production --state cloud.state", 4),
     ("moorage apply -f cloud --os-cloud production --state cloud.state --out files", 1),
 ]
@@ -81,15 +96,30 @@ def save_clouds(shell):
     (shell.home / "clouds.yaml").write_text(json.dumps({"clouds": {"production": cloud}}))
 
 
-def follow(shell, written, directory):
-    for command in written:
-        shell.paste(command)
+def use_directory(shell, directory):
+    """Point the pages at the test's directory, and answer their prompts for passwords."""
+    (shell.home / "ca.crt").write_bytes(directory.authority.pem)
+    (shell.home / "bind-password").write_text("reader-password")
 
-        if command.startswith("moorage init ldap"):
-            fill_in_directory(shell.home / "cloud/ldap-corp.yaml", directory.url)
-        if command.startswith("moorage apply"):
-            for inspection in AFTER_EACH_APPLY:
-                shell.record(f"moorage {inspection} -o json")
+    shell.replacements = {
+        "ldaps://ldap.example.org": f"{directory.tls_url} --password-file bind-password",
+        "--os-username alice": "--os-username alice --os-password alice-password",
+        "10.20.0.0/16": "127.0.0.0/24",
+    }
+
+
+def follow(shell, page, directory):
+    for language, block in fences(page):
+        if language == "yaml":
+            apply_edit(shell.home, block)
+
+        for command in block_commands(language, block):
+            shell.paste(command)
+            act_for_bob(shell, directory, after=command)
+
+            if command.startswith("moorage apply --wait"):
+                for inspection in AFTER_EACH_APPLY:
+                    shell.record(f"moorage {inspection} -o json")
 
 
 def attach_to_existing_cloud(shell, page, directory):
@@ -108,25 +138,28 @@ def attach_to_existing_cloud(shell, page, directory):
     fill_in_directory(shell.home / "cloud/ldap-staff.yaml", directory.url)
 
     for heading in EXISTING_CLOUD:
-        shell.paste(blocks(page, heading, "shell")[0].strip())
+        shell.paste(blocks(page, heading, "shell")[-1].strip())
 
 
 def test_pages(shells, release, tmp_path):
     guides = release / "docs/guides"
-    names = ("not-ready", "everyday-commands", "offboard", "backup", "tutorial", "one-machine", "keystone", "ldap")
-    pages = [release / "README.md", *(guides / f"{name}.md" for name in names)]
+    pages = [release / "README.md", *(guides / f"{name}.md" for name in GUIDES)]
+    entries = release / "tests/docs/directory.ldif"
     clients = glance.environment() / "bin"
 
     def journey(shell):
         shell.paste(f"export PATH=$PATH:{clients}")
-        try:
-            for page in pages:
-                follow(shell, commands(page), directory)
-            attach_to_existing_cloud(shell, guides / "existing-cloud.md", directory)
-        finally:
-            shell.run("moorage down")
 
-    with slapd(tmp_path / "directory") as directory:
+        with slapd(shell.home / "directory", entries, "dc=example,dc=org") as corp:
+            use_directory(shell, corp)
+            try:
+                for page in pages:
+                    follow(shell, page, corp)
+                attach_to_existing_cloud(shell, guides / "existing-cloud.md", staff)
+            finally:
+                shell.run("moorage down")
+
+    with slapd(tmp_path / "directory") as staff:
         assert compare(shells, journey) == CORRECTED_RESULTS
 
     assert [failure for failure in failures(shells[0]) if "-o json" not in failure[0]] == FAILURES_IN_THE_PAGES
