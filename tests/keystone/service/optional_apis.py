@@ -35,6 +35,8 @@ def _stand_in(kind):
         schema["openAPIV3Schema"]["properties"] = {"spec": _with_immutable_fields(_IMMUTABLE[kind])}
     version = {"name": kind.version, "served": True, "storage": True, "schema": schema, "subresources": {"status": {}}}
     return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
         "metadata": {"name": kind.group_resource, "annotations": {"api-approved.kubernetes.io": "unapproved, a test"}},
         "spec": {
             "group": kind.group,
@@ -45,15 +47,18 @@ def _stand_in(kind):
     }
 
 
+def crd(kind):
+    """The published CRD of a kind if there is one, and otherwise its stand-in."""
+    published = Path(os.environ.get("MOORAGE_TEST_CRDS", os.devnull)) / f"{kind.group_resource}.yaml"
+    return yaml.load(published.read_text(), yaml.CSafeLoader) if published.exists() else _stand_in(kind)
+
+
 async def install(client, wanted=CUSTOM):
     for kind in wanted:
-        published = Path(os.environ.get("MOORAGE_TEST_CRDS", os.devnull)) / f"{kind.group_resource}.yaml"
-        await client.create(
-            CRDS, yaml.load(published.read_text(), yaml.CSafeLoader) if published.exists() else _stand_in(kind)
-        )
+        await client.create(CRDS, crd(kind))
     for kind in wanted:
         await Cloud(client, "").until(
-            CRDS, kind.group_resource, lambda crd: holds("Established")({**crd, "metadata": {"generation": 0}})
+            CRDS, kind.group_resource, lambda live: holds("Established")({**live, "metadata": {"generation": 0}})
         )
 
 
