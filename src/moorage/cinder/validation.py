@@ -124,7 +124,8 @@ def _check_rook_monitors(path: str, monitors: Sequence[str]) -> Iterator[str]:
         if name := _ROOK_MONITOR.match(monitor):
             yield (
                 f"{path}[{i}]: Rook deletes Service {name[0]} when it replaces that monitor, and one name that does not"
-                f" resolve stops the Ceph client; list only rook-ceph-active-mons{monitor[name.end() :]}"
+                f" resolve stops the Ceph client; list only rook-ceph-active-mons{monitor[name.end() :]}, after"
+                " creating that Service from Rook's headless-mon-service.yaml"
             )
 
 
