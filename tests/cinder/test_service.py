@@ -11,7 +11,7 @@ from moorage.cinder.workload.baseline import baseline_of
 from moorage.core.meta import owner_reference, ref_of
 from moorage.core.secret_data import secret_data
 from moorage.openstack import releases
-from moorage.openstack.external.kinds import RABBITMQ
+from moorage.openstack.external.kinds import MEMCACHED, RABBITMQ
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, SECRET
 
 pytestmark = pytest.mark.slow
@@ -234,6 +234,35 @@ async def test_a_rabbitmq_cluster_provides_the_address_and_its_default_user(harn
     url = secret_data(await harness.get(SECRET, "cinder-transport"))["transport_url"]
     assert url == b"rabbit://default:generated@broker.openstack.svc:5672/%2F"
     assert (await harness.condition(CINDER, "cinder", "Ready"))[0] == "True"
+
+
+@pytest.mark.parametrize(("secret_ref", "user"), [(None, "bound"), ({"name": "declared"}, "declared")])
+async def test_a_rabbitmq_cluster_names_its_secret_unless_one_is_declared(harness, secret_ref, user):
+    await optional_apis.install(harness.client, [RABBITMQ])
+    await optional_apis.provide(harness.client, RABBITMQ, harness.key("broker"), "ClusterAvailable")
+    binding = {"status": {"binding": {"name": "bound"}}}
+    await harness.client.patch(RABBITMQ, harness.key("broker"), binding, subresource="status")
+    for name in ("bound", "declared"):
+        login = {"username": name, "password": "generated"}
+        await harness.client.create(SECRET, {"metadata": harness.key(name)._asdict(), "stringData": login})
+
+    messaging = {"clusterRef": {"name": "broker"}, "hosts": None, "secretRef": secret_ref}
+    await harness.edit(CINDER, "cinder", messaging=messaging)
+    await harness.drive()
+
+    url = secret_data(await harness.get(SECRET, "cinder-transport"))["transport_url"]
+    assert url.decode() == f"rabbit://{user}:generated@broker.openstack.svc:5672/%2F"
+    assert (await harness.condition(CINDER, "cinder", "Ready"))[0] == "True"
+
+
+async def test_several_memcached_replicas_do_no_harm_to_cinder(harness):
+    await optional_apis.install(harness.client, [MEMCACHED])
+    await optional_apis.provide(harness.client, MEMCACHED, harness.key("cache"), "Available", replicas=3)
+
+    await harness.edit(CINDER, "cinder", cache={"clusterRef": {"name": "cache"}})
+    await harness.drive()
+
+    assert (await harness.condition(CINDER, "cinder", "CacheReady"))[:2] == ("True", "CacheAvailable")
 
 
 async def test_database_certificates_reach_every_container_that_connects(harness):

@@ -99,7 +99,8 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
 
     features["VPA"] = vertical_autoscalers(cinder, deployments)
     external = await observe_features(ctx, key.namespace, features.values(), reported)
-    cinder = cinder.resolved(referenced(external, features, "DatabaseCluster"))
+    mariadb = referenced(external, features, "DatabaseCluster")
+    cinder = cinder.resolved(mariadb, referenced(external, features, "Messaging"))
 
     stored = ctx.cache.list(BACKEND.resource, index=indices.BACKENDS_OF, value=str(key))
     backends = tuple(sorted(map(AttachedBackend, stored), key=lambda backend: backend.name))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Annotated, ClassVar, Final, Literal
 
 from moorage.core.cluster_domain import service_host
-from moorage.core.meta import JsonObject, status_of
+from moorage.core.meta import JsonObject, status_of, text_at
 from moorage.openstack.addresses import resolve_cache, resolve_database
 from moorage.openstack.profile import ServiceInstance, ServiceProfile
 from moorage.openstack.types import (
@@ -122,11 +122,13 @@ class Messaging(Model):
         ),
     )
 
-    def resolved(self, namespace: str) -> Messaging:
+    def resolved(self, namespace: str, cluster: JsonObject | None = None) -> Messaging:
+        """Fill in the address and the Secret of a `clusterRef`. The RabbitmqCluster names that Secret in its status."""
         if self.cluster_ref is None:
             return self
+
         name = self.cluster_ref.name
-        secret = self.secret_ref or KeyRef(name=f"{name}-default-user")
+        secret = self.secret_ref or KeyRef(name=text_at(cluster, "status", "binding", "name") or f"{name}-default-user")
         return self.model_copy(update={"hosts": (f"{name}.{namespace}.svc",), "secret_ref": secret})
 
 
@@ -454,14 +456,14 @@ class Cinder(Resource):
     def instance(self) -> ServiceInstance:
         return ServiceInstance(PROFILE, self.ref, self.spec.image, self.spec.database, self.spec.jobs)
 
-    def resolved(self, mariadb: JsonObject | None = None) -> Cinder:
+    def resolved(self, mariadb: JsonObject | None = None, rabbitmq: JsonObject | None = None) -> Cinder:
         """Return a copy in which each `clusterRef` has its address."""
         spec = self.spec
         namespace = self.metadata.namespace
         resolved = {
             "database": resolve_database(spec.database, namespace, mariadb),
             "cache": resolve_cache(spec.cache, namespace),
-            "messaging": spec.messaging.resolved(namespace),
+            "messaging": spec.messaging.resolved(namespace, rabbitmq),
         }
         return self.model_copy(update={"spec": spec.model_copy(update=resolved)})
 
