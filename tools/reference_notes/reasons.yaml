@@ -53,6 +53,7 @@ ExpandFailed, ContractFailed, MigrateFailed: A database Job of an upgrade failed
 DowngradeNotSupported: The declared release is older than the database. Declare the installed release again.
 UpgradePathInvalid: The declared release cannot be reached in one upgrade. Upgrade through the releases in between.
 ClusterNotReady: The database, cache or broker that a `clusterRef` names is missing or not ready. Check its status.
+CacheNotShared: The Memcached has several replicas, so Keystone's workers would miss revocations. [Run one, or list the servers](other-operators.md#cache-and-broker).
 WaitingForDatabase: mariadb-operator is still preparing the database, or an upgrade waits for a move to another server. The message says which.
 TestingConnection: New settings are in their [test before rollout](held-changes.md#what-is-tested). Wait for it.
 DeploymentReady: The API pods run the current configuration.
@@ -97,6 +98,8 @@ TrustFlushNotRequired: The spec asks for no purge of old trusts.
 KeysBackedUp: The secret store has a copy of the keys.
 PushSecretNotSynced: External Secrets has not written the keys or [the password](other-operators.md#password-rotation) to the store. Check the PushSecret's status.
 PasswordRotationConfigured: Rotation of the administrator's password is set up. The message says if it is suspended.
+PasswordRotationPending: The administrator's new password is in the secret store, and the old one is still valid. Wait for the ExternalSecret to refresh.
+PasswordNotRotated: The administrator's new password has not returned from the store after two hours, so the old one is still valid. Check [the ExternalSecret](other-operators.md#password-rotation).
 PasswordNotRotatable: The password's Secret is missing, is immutable or belongs to another object. Correct that, or turn rotation off.
 AdminPasswordRotated: Moorage has generated a new password for the administrator.
 IdentityBackendSkipped: Moorage cannot build a backend's configuration. Fix the cause in the message. Other backends are not affected.

@@ -9,7 +9,8 @@ from pathlib import Path
 import yaml
 from tests.e2e.cloud import Cloud, holds
 
-from moorage.core.meta import Key
+from moorage.core.digest import json_digest
+from moorage.core.meta import Key, key_of
 from moorage.kube.resources import CRDS
 from moorage.openstack.external import kinds
 
@@ -84,8 +85,22 @@ async def report(client, kind, key, *conditions):
     await client.patch(kind, key, {"status": status}, subresource="status")
 
 
+async def report_push(client, push):
+    """Like External Secrets, report the generation of the PushSecret that was read, and a hash of its metadata."""
+    meta = push["metadata"]
+    version = f"{meta['generation']}-{json_digest([meta.get('annotations'), meta.get('labels')])}"
+    status = {"conditions": [condition("Ready")], "syncedResourceVersion": version}
+    await client.patch(kinds.PUSH_SECRET, key_of(push), {"status": status}, subresource="status")
+
+
+async def push_secrets(client, namespace):
+    for push in (await client.list(kinds.PUSH_SECRET, namespace)).items:
+        await report_push(client, push)
+
+
 async def make_children_ready(client, namespace):
-    for kind in (kinds.DATABASE, kinds.USER, kinds.GRANT, kinds.PUSH_SECRET, kinds.CERTIFICATE, kinds.HTTP_ROUTE):
+    await push_secrets(client, namespace)
+    for kind in (kinds.DATABASE, kinds.USER, kinds.GRANT, kinds.CERTIFICATE, kinds.HTTP_ROUTE):
         for child in (await client.list(kind, namespace)).items:
             if "status" not in child:
                 ready = condition("Accepted" if kind == kinds.HTTP_ROUTE else "Ready")

@@ -17,6 +17,7 @@ from moorage.openstack.kinds import SECRET
 pytestmark = pytest.mark.slow
 
 KEYS, PUSH = Key("cloud", "keystone-fernet-keys"), Key("cloud", "keystone-fernet-keys-backup")
+BACKED_UP, NOT_BACKED_UP = ("True", "KeysBackedUp"), ("False", "PushSecretNotSynced")
 PLAIN_PATH = "openstack/keystone/cloud/keystone/fernet-keys"
 
 
@@ -48,6 +49,18 @@ async def use_plain_path(env):
     await env.client.patch(
         kinds.PUSH_SECRET, PUSH, {"spec": {"data": [{"match": {"remoteRef": {"remoteKey": PLAIN_PATH}}}]}}
     )
+
+
+async def rotate(env):
+    await env.client.patch(SECRET, KEYS, {"metadata": {"annotations": {ROTATED_AT: "2020-01-01T00:00:00Z"}}})
+    await env.drive()
+    assert (await env.conditions())["FernetKeysReady"] == ("True", "FernetKeysRotated")
+
+
+async def after_a_push(env):
+    await apis.push_secrets(env.client, env.namespace)
+    await env.drive()
+    return (await env.conditions())["KeyBackupReady"]
 
 
 async def test_rebuilt_keystone_pushes_to_another_path(env):
@@ -91,9 +104,7 @@ async def test_new_keys_never_use_the_old_path_at_any_crash_point(tmp_path):
 
 async def test_rotation_triggers_a_push_to_the_same_path(env):
     before, old_path = await env.client.get(kinds.PUSH_SECRET, PUSH), await path(env)
-    await env.client.patch(SECRET, KEYS, {"metadata": {"annotations": {ROTATED_AT: "2020-01-01T00:00:00Z"}}})
-    await env.drive()
-    assert (await env.conditions())["FernetKeysReady"] == ("True", "FernetKeysRotated")
+    await rotate(env)
     after = await env.client.get(kinds.PUSH_SECRET, PUSH)
     assert after["metadata"]["annotations"] != before["metadata"]["annotations"]
     assert await path(env) == old_path
@@ -106,3 +117,38 @@ async def test_push_of_an_earlier_generation_is_not_ready(env):
     )
     await env.drive()
     assert (await env.conditions())["KeyBackupReady"] == ("False", "PushSecretNotSynced")
+
+
+async def test_rotated_keys_are_not_backed_up_until_they_are_pushed(env):
+    await rotate(env)
+    assert (await env.conditions())["KeyBackupReady"] == NOT_BACKED_UP
+
+    fence = Fence()
+    await env.drive(fence)
+    assert fence.writes == 0
+
+    assert await after_a_push(env) == BACKED_UP
+
+
+async def test_late_report_of_an_earlier_push_does_not_cover_newer_keys(env):
+    await rotate(env)
+    read_by_external_secrets = await env.client.get(kinds.PUSH_SECRET, PUSH)
+    await rotate(env)
+
+    await apis.report_push(env.client, read_by_external_secrets)
+    await env.drive()
+    assert (await env.conditions())["KeyBackupReady"] == NOT_BACKED_UP
+
+    assert await after_a_push(env) == BACKED_UP
+
+
+async def test_backup_of_an_earlier_release_is_confirmed_by_a_push(env):
+    await env.client.patch(
+        kinds.PUSH_SECRET, PUSH, {"metadata": {"annotations": {"moorage.internal/previous-push": None}}}
+    )
+    await apis.push_secrets(env.client, env.namespace)
+
+    await env.drive()
+    assert (await env.conditions())["KeyBackupReady"] == NOT_BACKED_UP
+
+    assert await after_a_push(env) == BACKED_UP

@@ -281,6 +281,38 @@ async def test_a_synced_password_is_rotated_through_its_store(client):
         assert "keystone-admin-password-next" not in (await env.state())["Secret"]
 
 
+@pytest.mark.slow
+async def test_a_rotation_is_unfinished_until_the_password_returns_from_its_store(client):
+    async def rotation(**later):
+        env.later = timedelta(days=32, **later)
+        await env.drive()
+        return (await env.conditions())["PasswordRotationReady"]
+
+    await apis.install(client, [kinds.PUSH_SECRET])
+    async with keystone_harness(client, "synced", spec=ROTATION) as env:
+        admin = Key("synced", "keystone-admin")
+        await client.patch(SECRET, admin, {"metadata": {"labels": {"reconcile.external-secrets.io/managed": "true"}}})
+        await env.drive()
+        assert await rotation() == ("False", "PushSecretNotSynced")
+
+        await apis.push_secrets(client, "synced")
+        assert await rotation(hours=1) == ("True", "PasswordRotationPending")
+        assert await rotation(hours=3) == ("False", "PasswordNotRotated")
+        assert "bootstrap/synced/keystone/admin" in condition(await env.keystone(), "Ready")[2]
+
+        staged = await child(env, SECRET, "keystone-admin-password-next")
+        password = secret_data(staged)["password"]
+        assert password.decode() not in str((await env.keystone(), env.events))
+
+        await client.patch(SECRET, admin, {"data": staged["data"]})
+        assert await rotation(hours=3) == ("True", "PasswordRotationConfigured")
+        assert secret_data(await child(env, SECRET, "keystone-bootstrap"))["password"] == password
+
+        env.later = timedelta(days=64)
+        await env.drive()
+        assert (await env.conditions())["PasswordRotationReady"] == ("False", "PushSecretNotSynced")
+
+
 async def take_over(env):
     """Start from the children that the C5C3 operator's reference describes."""
     labels = {"app.kubernetes.io/name": "keystone", "app.kubernetes.io/instance": "keystone"}

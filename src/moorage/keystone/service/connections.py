@@ -5,17 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 
 from moorage.core.edits import HeldChange, combined
+from moorage.core.meta import JsonObject, value_at
 from moorage.core.outcome import Stalled, Waiting
 from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.rules import feature_problem
 from moorage.openstack.trial import cache, database
-from moorage.openstack.trial.connection import Connection
+from moorage.openstack.trial.connection import Connection, Unusable
 from moorage.openstack.trial.decide import Live, Progress, Trial, served_connection
 from moorage.openstack.trial.job import TrialCommand, script
 from moorage.render.ini import read_ini
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
 from . import adoption
+from .cache_replicas import NOT_SHARED, several_replicas
 from .plan import Plan
 from .render import Inputs
 from .state import KeystoneState
@@ -30,7 +32,8 @@ def with_served_database(inputs: Inputs, trial: Trial) -> Inputs:
     return replace(inputs, keystone=keystone, database_trial=trial, connection=database.url_of(current))
 
 
-def with_served_cache(inputs: Inputs, live: Live) -> Inputs:
+def with_served_cache(inputs: Inputs, live: Live, memcached: JsonObject | None) -> Inputs:
+    """Substitute the served cache while the declared one is held. `memcached` is the object of a `clusterRef`."""
     keystone = inputs.keystone
     instance = keystone.instance
     declared = cache.cache_connection(keystone.spec.cache, (keystone.spec.extra_config or {}).get("cache"))
@@ -39,11 +42,22 @@ def with_served_cache(inputs: Inputs, live: Live) -> Inputs:
     if declared.values and inputs.running_config:
         served = served_connection(instance, cache.NAME, live) or cache.running_cache(read_ini(inputs.running_config))
 
+    # Pods that already use such a Memcached keep it, because a busy cloud may not be able to serve without a cache.
+    tested: Connection | Unusable = declared
+    if (fault := several_replicas(memcached)) and _servers(served) != _servers(declared):
+        field = "spec.cache.clusterRef"
+        tested = Unusable(field, NOT_SHARED, f"{field}: the Memcached {fault}")
+        served = served or cache.cache_connection(None, None)
+
     command = TrialCommand(script("try_cache.py"), keystone.spec.pods)
-    trial = Trial(instance, cache.NAME, declared, served, command, keystone.metadata.annotations)
+    trial = Trial(instance, cache.NAME, tested, served, command, keystone.metadata.annotations)
     if served is not None and trial.is_pending:
         keystone = _with_cache(keystone, served)
     return replace(inputs, keystone=keystone, cache_trial=trial)
+
+
+def _servers(connection: Connection | None) -> object:
+    return value_at(connection.settings, "cache", "servers") if connection else None
 
 
 def _with_cache(keystone: Keystone, connection: Connection) -> Keystone:

@@ -23,6 +23,7 @@ from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
 
 from .backend_fault import backend_fault
+from .cache_replicas import NOT_SHARED
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
 from .directory_trials import loss_events
@@ -68,10 +69,11 @@ REASONS: Final = {
         "IdentityBackendsNotRequired", "AllBackendsProjected", "WaitingForBackends", "WaitingForRollout",
     ),
     **features.REASONS,
-    "CacheReady": (*features.REASONS["CacheReady"], *TRIAL_REASONS),
+    "CacheReady": (*features.REASONS["CacheReady"], NOT_SHARED, *TRIAL_REASONS),
     "KeyBackupReady": ("KeysBackedUp", "PushSecretNotSynced", *features.WRITE_REASONS),
     "PasswordRotationReady": (
-        "PasswordRotationConfigured", "PasswordNotRotatable", "PushSecretNotSynced", *features.WRITE_REASONS,
+        "PasswordRotationConfigured", "PasswordRotationPending", "PasswordNotRotatable", "PasswordNotRotated",
+        "PushSecretNotSynced", *features.WRITE_REASONS,
     ),
     **_PROBED,
     EXTRA_CONFIG: ("ExtraConfigHealthy", "OwnedKeyOverridden", "UnknownOption"),
@@ -81,7 +83,7 @@ REASONS: Final = {
 _WARNED: Final = frozenset(
     {"ConfigError", "FernetKeysInvalid", "CredentialKeysInvalid", "CredentialMigrationFailed", "DBSyncFailed",
      "BootstrapFailed", "AdminSecretInvalid", "ForeignObject", "WriteRefused", EXISTING_DATABASE,
-     CHANGE_HELD_BACK, *upgrade.FAILURES}
+     NOT_SHARED, "PasswordNotRotated", CHANGE_HELD_BACK, *upgrade.FAILURES}
 )  # fmt: skip
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (

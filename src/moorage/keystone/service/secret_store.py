@@ -6,15 +6,17 @@ pushed to the store, and comes back from there. Any other Secret is changed in p
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import Final
 
 from moorage.core import cron
 from moorage.core.conditions import find
-from moorage.core.meta import JsonObject, annotations_of, owners_of
-from moorage.core.outcome import Stalled
+from moorage.core.meta import JsonObject, annotations_of, key_of, owners_of
+from moorage.core.outcome import Stalled, Waiting
+from moorage.core.secret_data import secret_bytes
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.types.service import Keystone
-from moorage.openstack.external.feature import Feature
+from moorage.openstack.external.feature import POLL, Feature
 from moorage.openstack.external.kinds import PUSH_SECRET
 from moorage.openstack.external.secret_store import push_secret
 from moorage.openstack.kinds import SECRET
@@ -22,7 +24,6 @@ from moorage.openstack.types import SecretStoreRef
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
-from .keys.backup import KEYS_VERSION
 from .keys.repository import version_of
 from .plan import Plan, RotatePassword
 from .state import KeystoneState
@@ -31,6 +32,8 @@ NEXT_PASSWORD: Final = "-admin-password-next"  # noqa: S105 - a name suffix
 ROTATED_AT: Final = "cobaltcore.c5c3.io/rotation-completed-at"
 _DEFAULT_STORE: Final = SecretStoreRef(name="openbao-cluster-store")
 _CONDITION: Final = "PasswordRotationReady"
+_REFRESH_LIMIT: Final = timedelta(hours=2)
+"""An ExternalSecret refreshes once per hour by default. That wait is no fault, so Keystone stays Ready meanwhile."""
 
 
 def password_push_feature(keystone: Keystone, admin: JsonObject | None, staged: JsonObject | None) -> Feature:
@@ -42,12 +45,12 @@ def password_push_feature(keystone: Keystone, admin: JsonObject | None, staged: 
     if staged is None or not (staged.get("data") or {}).get("password"):
         return Feature(_CONDITION, path)
 
-    remote = {"remoteKey": f"bootstrap/{keystone.key}/admin", "property": "password"}
+    remote = {"remoteKey": _remote_key(keystone), "property": "password"}
     store = keystone.spec.secret_store_ref or _DEFAULT_STORE
     match = {"secretKey": "password", "remoteRef": remote}
-    need = push_secret(keystone.instance, "admin-password-backup", store, name + NEXT_PASSWORD, match)
-    assert need.manifest is not None
-    need.manifest["metadata"]["annotations"] = {KEYS_VERSION: version_of(staged)}
+    need = push_secret(
+        keystone.instance, "admin-password-backup", store, name + NEXT_PASSWORD, match, version_of(staged)
+    )
     return Feature(_CONDITION, path, (need,))
 
 
@@ -81,6 +84,30 @@ def password_rotation(state: KeystoneState) -> Satisfied | Plan | Stalled:
     if due <= state.now and bootstrap is not None and bootstrap.is_true:
         return Plan("PasswordRotation", (RotatePassword(target, settings.password_length),))
     return Satisfied("PasswordRotationConfigured", f"next rotation {format_timestamp(due)}")
+
+
+def password_returned(state: KeystoneState) -> Satisfied | Waiting:
+    """Report a pushed password that has not come back from the store, because the old one is still valid."""
+    admin = state.inputs.admin
+    staged = state.child(SECRET, state.name + NEXT_PASSWORD)
+    if admin is None or staged is None or not _enabled(state.keystone) or not _is_synced(admin):
+        return NOT_APPLICABLE
+
+    pushed = secret_bytes(staged, "password")
+    if not pushed or pushed == secret_bytes(admin, "password").rstrip(b"\r\n"):
+        return NOT_APPLICABLE
+
+    message = f'the old password is still valid, because Secret "{key_of(admin).name}" does not have the new one'
+    rotated_at = cron.moment(annotations_of(staged).get(ROTATED_AT))
+    if rotated_at is not None and state.now < rotated_at + _REFRESH_LIMIT:
+        return Satisfied("PasswordRotationPending", f"{message} until its ExternalSecret refreshes")
+
+    fix = f'check that its ExternalSecret refreshes, and reads the property "password" of {_remote_key(state.keystone)}'
+    return Waiting("PasswordNotRotated", f"{message}; {fix}", after=POLL)
+
+
+def _remote_key(keystone: Keystone) -> str:
+    return f"bootstrap/{keystone.key}/admin"
 
 
 def _enabled(keystone: Keystone) -> bool:

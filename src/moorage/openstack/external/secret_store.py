@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
-from moorage.core.meta import JsonObject
+from functools import partial
+from typing import Final
+
+from moorage.core.meta import JsonObject, annotations_of, text_at
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.types import SecretStoreRef
+from moorage.runtime.children import Ensure
 
-from .feature import Feature, Need
+from .feature import Feature, Need, unmet
 from .kinds import CLUSTER_SECRET_STORE, PUSH_SECRET, SECRET_STORE
+
+_VERSION: Final = "moorage.internal/keys-version"
+"""External Secrets Operator does not watch the source Secret, but pushes at once when an annotation changes."""
+_PREVIOUS_PUSH: Final = "moorage.internal/previous-push"
+"""The `syncedResourceVersion` when that version was requested. Any other value means that a push has followed."""
 
 
 def store_feature(ref: SecretStoreRef | None) -> Feature:
@@ -18,13 +27,55 @@ def store_feature(ref: SecretStoreRef | None) -> Feature:
     return Feature("SecretsReady", "spec.secretStoreRef", (Need(resource, ref.name, "SecretStoreNotReady"),))
 
 
-def push_secret(instance: ServiceInstance, suffix: str, store: SecretStoreRef, source: str, match: JsonObject) -> Need:
-    """Copy Secret `source` to the store. The copy outlives the service, since it may be all that is left."""
+def push_secret(
+    instance: ServiceInstance, suffix: str, store: SecretStoreRef, source: str, match: JsonObject, version: str
+) -> Need:
+    """Copy a `version` of Secret `source` to the store. The copy outlives the service, as it may be the only one."""
     spec = {
         "deletionPolicy": "None",
         "secretStoreRefs": [{"kind": store.kind, "name": store.name}],
         "selector": {"secret": {"name": source}},
         "data": [{"match": match}],
     }
-    manifest = {**instance.child(PUSH_SECRET, suffix), "spec": spec}
-    return Need(PUSH_SECRET, manifest["metadata"]["name"], "PushSecretNotSynced", manifest)
+    manifest = _annotated({**instance.child(PUSH_SECRET, suffix), "spec": spec}, version, "")
+    name = manifest["metadata"]["name"]
+    return Need(PUSH_SECRET, name, "PushSecretNotSynced", manifest, partial(_not_pushed, version), _request_push)
+
+
+def _request_push(desired: Ensure, live: JsonObject) -> tuple[Ensure]:
+    """Ask for a push of a new version once the previous request is done, so that their reports cannot be confused."""
+    stored = annotations_of(live)
+    version = annotations_of(desired.manifest)[_VERSION]
+
+    if _PREVIOUS_PUSH in stored and (stored.get(_VERSION) == version or _is_push_pending(live)):
+        manifest = _annotated(desired.manifest, stored.get(_VERSION, ""), stored[_PREVIOUS_PUSH])
+    else:
+        manifest = _annotated(desired.manifest, version, _last_push(live))
+    return (Ensure(PUSH_SECRET, manifest),)
+
+
+def _not_pushed(version: str, push: JsonObject) -> str:
+    """Its Ready condition stays True after an edit, so only `syncedResourceVersion` shows what was pushed."""
+    if problem := unmet()(push):
+        return problem
+
+    if _last_push(push).partition("-")[0] not in ("", str(push["metadata"].get("generation"))):
+        return "has not pushed to its current path yet"
+    if _is_push_pending(push) or annotations_of(push).get(_VERSION) != version:
+        return "has not pushed the Secret since it changed; if this lasts, check that External Secrets is running"
+    return ""
+
+
+def _last_push(push: JsonObject) -> str:
+    """Return the generation and a hash of the metadata at the last successful push, as in `3-5f1c`, or ""."""
+    return text_at(push, "status", "syncedResourceVersion")
+
+
+def _is_push_pending(push: JsonObject) -> bool:
+    last = _last_push(push)
+    return bool(last) and last == annotations_of(push).get(_PREVIOUS_PUSH)
+
+
+def _annotated(manifest: JsonObject, version: str, previous_push: str) -> JsonObject:
+    annotations = {_VERSION: version, _PREVIOUS_PUSH: previous_push}
+    return {**manifest, "metadata": {**manifest["metadata"], "annotations": annotations}}

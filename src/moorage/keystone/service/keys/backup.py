@@ -6,13 +6,12 @@ The path ends with the UID of the repository's Secret. Rotations keep it, while 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import Final
 
 from moorage.core.meta import JsonObject, controlled_by, is_terminating, key_of, text_at
 from moorage.keystone.types.service import Keystone
 from moorage.kube.errors import Forbidden
-from moorage.openstack.external.feature import Feature, Need, unmet
+from moorage.openstack.external.feature import Feature, Need
 from moorage.openstack.external.kinds import PUSH_SECRET
 from moorage.openstack.external.protection import set_policy
 from moorage.openstack.external.secret_store import push_secret
@@ -23,8 +22,6 @@ from moorage.runtime.pipeline import Satisfied
 
 from .repository import created_at, version_of
 
-KEYS_VERSION: Final = "moorage.internal/keys-version"
-"""External Secrets Operator does not watch the source Secret, but pushes at once when an annotation changes."""
 _REPOSITORIES: Final = ("fernet-keys", "credential-keys")
 
 Live = Mapping[tuple[str, str], JsonObject]
@@ -60,18 +57,9 @@ def _path(keystone: Keystone, keys: str, live: Live) -> str:
 
 def _push(keystone: Keystone, store: SecretStoreRef, keys: str, path: str, live: Live) -> Need:
     name = f"{keystone.metadata.name}-{keys}"
-    need = push_secret(keystone.instance, f"{keys}-backup", store, name, {"remoteRef": {"remoteKey": path}})
-    assert need.manifest is not None
-    if secret := live.get((SECRET.kind, name)):
-        need.manifest["metadata"]["annotations"] = {KEYS_VERSION: version_of(secret)}
-    return replace(need, problem=_unsynced)
-
-
-def _unsynced(push: JsonObject) -> str:
-    """Its Ready condition has no generation, but `syncedResourceVersion` starts with the one that was pushed."""
-    synced = text_at(push, "status", "syncedResourceVersion").partition("-")[0]
-    outdated = synced not in ("", str(push["metadata"].get("generation")))
-    return unmet()(push) or ("has not pushed to its current path yet" if outdated else "")
+    secret = live.get((SECRET.kind, name))
+    version = version_of(secret) if secret else ""
+    return push_secret(keystone.instance, f"{keys}-backup", store, name, {"remoteRef": {"remoteKey": path}}, version)
 
 
 async def protect_backups(ctx: ReconcileContext, keystone: JsonObject) -> None:
