@@ -1,72 +1,23 @@
 """mariadb-operator gets no reason to drop the database of a Keystone or a Cinder, and its status freezes neither."""
 
-from dataclasses import dataclass
-
 import pytest
-from tests.cinder.harness import CINDER, deployed, example
 from tests.e2e.cloud import condition
 from tests.keystone.service import optional_apis as apis
-from tests.keystone.service.harness import api_server, keystone_harness
+from tests.openstack.managed_database import CHILDREN, only_keystone, service
 
-from moorage.core.meta import Key, ResourceType, is_terminating, owner_reference, ref_of
+from moorage.core.meta import is_terminating
 from moorage.keystone.service.takeover import FINALIZERS
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
-from moorage.kube.errors import Forbidden
-from moorage.openstack.external.kinds import DATABASE, GRANT, MARIADB, PUSH_SECRET, USER
+from moorage.kube.errors import Forbidden, Invalid
+from moorage.openstack.external.kinds import DATABASE, MARIADB, PUSH_SECRET
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 
+__all__ = ["service"]
 pytestmark = pytest.mark.slow
 
-CHILDREN = (DATABASE, USER, GRANT)
 INHERITED = {"mariaDbRef": {"name": "db"}, "name": "data", "characterSet": "utf8", "collate": "utf8_general_ci"}
 PROTECTED = {**INHERITED, "cleanupPolicy": "Skip"}
-only_keystone = pytest.mark.parametrize("service", ["keystone"], indirect=True)
-
-
-@dataclass
-class Service:
-    harness: object
-    kind: ResourceType
-    key: Key
-
-    @property
-    def client(self):
-        return self.harness.client
-
-    async def get(self, kind):
-        return await self.client.get(kind, self.key)
-
-    async def inherit(self, kind, spec, suffix=""):
-        """Create a child as another operator leaves it. The finalizer keeps it readable after its deletion."""
-        key = self.key._replace(name=self.key.name + suffix)
-        owner = owner_reference(ref_of(await self.get(self.kind)))
-        metadata = {**key._asdict(), "ownerReferences": [owner], "finalizers": ["example.com/cleanup"]}
-        await self.client.create(kind, {"metadata": metadata, "spec": spec})
-        return key
-
-    async def become_ready_on(self, server):
-        await self.harness.drive()
-        for kind in CHILDREN:
-            assert (await self.get(kind))["spec"]["mariaDbRef"]["name"] == server
-            await apis.report(self.client, kind, self.key, apis.condition("Ready"))
-        await self.harness.drive()
-        assert condition(await self.get(self.kind), "Ready")[0] == "True"
-
-
-@pytest.fixture(params=["keystone", "cinder"])
-async def service(request, tmp_path):
-    database = {"clusterRef": {"name": "db"}, "database": "data", "secretRef": {"name": f"{request.param}-db"}}
-    if request.param == "keystone":
-        async with api_server(tmp_path) as client, keystone_harness(client, "ns", spec={"database": database}) as env:
-            await apis.install(client, (MARIADB, PUSH_SECRET, *CHILDREN))
-            yield Service(env, KEYSTONE.resource, env.key)
-    else:
-        async with deployed(tmp_path) as env:
-            await apis.install(env.client, (MARIADB, *CHILDREN))
-            spec = {**example("cinder/40-cinder.yaml")[0]["spec"], "database": database}
-            await env.client.create(CINDER, {"metadata": env.key("managed")._asdict(), "spec": spec})
-            yield Service(env, CINDER, env.key("managed"))
 
 
 async def test_inherited_database_is_protected_first_and_keeps_its_character_set(service):
@@ -180,3 +131,24 @@ async def test_degraded_cluster_delays_a_migration(service):
     await apis.report(service.client, MARIADB, cluster, apis.condition("Ready"))
     await service.harness.drive()
     assert "rebuilt" in str(await service.get(DEPLOYMENT))
+
+
+@only_keystone
+async def test_database_of_a_deleted_namesake_is_awaited(service):
+    await apis.provide(service.client, MARIADB, service.key._replace(name="db"))
+    await service.inherit(DATABASE, PROTECTED)
+    earlier = await service.get(service.kind)
+    await service.client.delete(service.kind, service.key)
+    await service.client.create(service.kind, {"metadata": service.key._asdict(), "spec": earlier["spec"]})
+
+    await service.harness.drive()
+    _, reason, message = condition(await service.get(service.kind), "DatabaseReady")
+    assert reason == "WaitingForDatabase"
+    assert "belongs to an earlier Keystone of the same name. Wait" in message
+
+
+@only_keystone
+async def test_change_to_host_is_refused(service):
+    database = {"clusterRef": None, "host": "db.ns.svc"}
+    with pytest.raises(Invalid, match="the database mode is immutable"):
+        await service.client.patch(service.kind, service.key, {"spec": {"database": database}})

@@ -2,7 +2,7 @@
 
 It follows that operator's documented behaviour:
 
-- An object is applied when it is new, when its spec changes, and again after a failure.
+- An object is applied when it is new, when its spec or annotations change, and again after a failure.
 - A User gets the exact bytes of its password, even if the account exists. It follows a change of the Secret only if
   the Secret has the label `k8s.mariadb.com/watch`.
 - Deleting an object drops what it stands for, unless its `cleanupPolicy` is `Skip`.
@@ -56,8 +56,8 @@ class SqlControllers:
 
     client: Client
     run_sql: RunSql
-    _applied: dict[str, tuple[JsonObject, str]] = field(default_factory=dict, repr=False)
-    """The spec and the password that were last applied, by UID."""
+    _applied: dict[str, tuple[object, str]] = field(default_factory=dict, repr=False)
+    """The spec, the annotations and the password that were last applied, by UID."""
 
     async def reconcile(self) -> bool:
         """Reconcile every object once. Return whether one was applied or finalized."""
@@ -82,14 +82,15 @@ class SqlControllers:
             await self._report(kind, item, "the password's Secret or key does not exist")
             return False
 
-        applied_spec, applied_password = self._applied.get(metadata["uid"], (None, ""))
-        if applied_spec == item["spec"] and (applied_password == password or not is_watched):
+        declared = item["spec"], metadata.get("annotations")
+        applied, applied_password = self._applied.get(metadata["uid"], (None, ""))
+        if applied == declared and (applied_password == password or not is_watched):
             return False
 
         error = await self._run(item, _creation(kind, item, password))
         if not error:
             await self._set_finalizers(kind, item, {*metadata.get("finalizers", ()), _FINALIZER})
-            self._applied[metadata["uid"]] = item["spec"], password
+            self._applied[metadata["uid"]] = declared, password
 
         await self._report(kind, item, error)
         return not error

@@ -12,6 +12,7 @@ from moorage.openstack import workloads
 from moorage.openstack.external.rules import common_features
 from moorage.openstack.offline import Output, References, Rendered, identified
 from moorage.openstack.trial.connection import Connection, files_secret
+from moorage.openstack.trial.database import static_account
 from moorage.openstack.trial.decide import served_suffix
 from moorage.render.bundle import Bundle
 
@@ -137,7 +138,8 @@ def _render_cinder(
         if isinstance(trial.declared, Connection)
     ]
     output.children += filter(None, _workloads(served, shared.baseline))
-    for feature in common_features(cinder.instance, spec).values():
+    account = static_account(cinder.instance, secrets, {}, deployed=False)
+    for feature in common_features(cinder.instance, spec, account).values():
         output.children += filter(None, (need.manifest for need in feature.needs))
     output.children += filter(
         None,

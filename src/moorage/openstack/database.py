@@ -13,6 +13,7 @@ from moorage.core.urls import host_port
 from .database_tls import tls_parameters
 from .kinds import PVC
 from .profile import ServiceInstance
+from .sql_account import Account, choose_account, has_static_account
 from .types import Database
 
 _SCRIPT: Final = """\
@@ -125,14 +126,26 @@ def connection_env(instance: ServiceInstance, suffix: str = CONNECTION_SECRET) -
     return {"name": "OS_DATABASE__CONNECTION", "valueFrom": {"secretKeyRef": ref}}
 
 
-def resolve_connection(instance: ServiceInstance, credentials: JsonObject | None) -> SecretText | SecretFault:
-    """Build the database URL from the Secret that `database.secretRef` names."""
+def resolve_connection(
+    instance: ServiceInstance, credentials: JsonObject | None, account: Account | None = None
+) -> SecretText | SecretFault:
+    """Build the database URL from the Secret that `database.secretRef` names.
+
+    A static `clusterRef` logs in as `account`, which defaults to that of a new service.
+    """
     ref = instance.database.secret_ref
     if ref is None:
         return SecretText(connection_url(instance))
+
+    if has_static_account(instance.database):
+        account = account or choose_account(instance, credentials)
+        if account.fault is not None:
+            return account.fault
+        assert account.password is not None
+        return SecretText(connection_url(instance, account.name, account.password.reveal()))
+
     try:
-        created = instance.database.cluster_ref is not None and instance.database.credentials_mode != "Dynamic"
-        user = instance.name if created else secret_text(credentials, ref.name, "username")
+        user = secret_text(credentials, ref.name, "username")
         password = secret_text(credentials, ref.name, "password")
     except SecretFault as fault:
         return fault

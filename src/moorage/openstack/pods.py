@@ -103,12 +103,16 @@ def deployment_template(
     pod = {**_pod_spec(instance, settings, container, volumes), "terminationGracePeriodSeconds": settings.grace}
     pod = placement.with_spread(pod, instance, settings)
 
-    digest = content_hash({"connection": connection.encode()})
     metadata = {
         "labels": {**instance.labels, **instance.selector(component)},
-        "annotations": {f"{instance.profile.name}.c5c3.io/db-connection-hash": digest},
+        "annotations": connection_annotation(instance, connection),
     }
     return {"metadata": metadata, "spec": pod}
+
+
+def connection_annotation(instance: ServiceInstance, connection: str) -> dict[str, str]:
+    """Identify the database URL with which a long-running pod was created."""
+    return {f"{instance.profile.name}.c5c3.io/db-connection-hash": content_hash({"connection": connection.encode()})}
 
 
 def manage_template(

@@ -107,7 +107,7 @@ class Database(Model):
     """The service's database: an external server, or SQLite on a volume."""
 
     cluster_ref: NameRef | None = field(
-        None, doc="A MariaDB of mariadb-operator, in which the database and a user named after the service are created."
+        None, doc="A MariaDB of mariadb-operator, in which the database and an account for the service are created."
     )
     host: str | None = field(
         None, doc="Host name or address of the server.", min_length=1, max_length=253, pattern=r"^[a-zA-Z0-9._:-]+$"

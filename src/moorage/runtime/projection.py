@@ -9,7 +9,7 @@ from moorage.core.meta import JsonObject, Ref, ResourceType, controlled_by, cont
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
 
-from .ownership import ForeignObject
+from .ownership import foreign_object
 
 if TYPE_CHECKING:
     from .context import ReconcileContext
@@ -33,7 +33,7 @@ async def ensure_bundle(ctx: ReconcileContext, manifest: JsonObject) -> JsonObje
             ctx.cache.note(rt, live)
     owner = controller_of(manifest)
     if owner is None or not controlled_by(live, owner.uid):
-        raise ForeignObject(rt, key, controller_of(live))
+        raise foreign_object(rt, live, manifest)
     return live
 
 

@@ -157,7 +157,8 @@ async def every_feature(env, autoscales):
     assert await writes(env) == 0
 
     url = secret_data(await child(env, SECRET, "keystone-db-connection"))["connection"].decode()
-    assert url.startswith(f"mysql+pymysql://keystone:p%40ss%2Fw%3Ard@db-primary.{env.namespace}.svc:3307/identity?")
+    account = (await child(env, kinds.USER))["spec"]["name"]
+    assert url.startswith(f"mysql+pymysql://{account}:p%40ss%2Fw%3Ard@db-primary.{env.namespace}.svc:3307/identity?")
     assert (await child(env, kinds.DATABASE))["spec"]["cleanupPolicy"] == "Skip"
     assert (await env.keystone())["status"]["endpoint"] == "https://keystone.example.com/v3"
     policy = (await child(env, NETWORK_POLICY))["spec"]

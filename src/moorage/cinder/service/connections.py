@@ -11,6 +11,7 @@ from moorage.cinder.workload import pods
 from moorage.cinder.workload.scripts import scripts_bundle
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
+from moorage.openstack.sql_account import Account
 from moorage.openstack.trial import database
 from moorage.openstack.trial.connection import Connection, Unusable
 from moorage.openstack.trial.decide import Live, Trial, served_connection
@@ -81,8 +82,9 @@ def trials_of(
     deployed: bool,
     queues_in_use: QueueType | None = None,
     cluster_problem: str = "",
+    account: Account | None = None,
 ) -> Trials:
-    """`cluster_problem` says why the database's `clusterRef` is not ready."""
+    """`cluster_problem` says why the database's `clusterRef` is not ready, and `account` is its static login."""
     spec = cinder.spec
     instance = cinder.instance
     annotations = cinder.metadata.annotations
@@ -95,7 +97,14 @@ def trials_of(
         return Trial(instance, name, declared, served, command, annotations)
 
     of_database = database.database_trial(
-        instance, placement, annotations, secrets, live, deployed=deployed, cluster_problem=cluster_problem
+        instance,
+        placement,
+        annotations,
+        secrets,
+        live,
+        deployed=deployed,
+        cluster_problem=cluster_problem,
+        account=account,
     )
     if why := database_password_fault(spec, secrets):
         of_database = replace(of_database, declared=Unusable("spec.database.secretRef", "WaitingForDBCredentials", why))

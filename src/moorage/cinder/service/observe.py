@@ -35,8 +35,8 @@ from moorage.openstack import jobs
 from moorage.openstack.adoption.job import SUFFIX as DB_CHECK
 from moorage.openstack.adoption.job import findings
 from moorage.openstack.database import CONNECTION_SECRET
+from moorage.openstack.database_cluster import observe_cluster
 from moorage.openstack.external.clusters import messaging_feature
-from moorage.openstack.external.feature import problem_of
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import common_features, referenced
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
@@ -127,14 +127,19 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
     secrets = _secrets(ctx, cinder, target)
 
     transport = ctx.cache.get(SECRET, key._replace(name=f"{key.name}-{TRANSPORT_SECRET}"))
-    cluster = problem_of(features["DatabaseCluster"], external)
+    deployed = any(controlled_by(item, cinder.metadata.uid) for item in deployments)
+    observed = external._replace(live={**live, **external.live})
+    cluster = await observe_cluster(ctx, cinder.instance, secrets, observed, deployed=deployed)
+    features["DatabaseCluster"] = cluster.feature
+
     trials = connections.trials_of(
         cinder,
         secrets,
         live,
-        deployed=any(controlled_by(item, cinder.metadata.uid) for item in deployments),
+        deployed=deployed,
         queues_in_use=queues.in_use(deployments, transport),
-        cluster_problem=cluster.message if cluster else "",
+        cluster_problem=cluster.problem,
+        account=cluster.account,
     )
     served = trials.applied_to(cinder)
 
@@ -155,7 +160,7 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         backup=backup_files(cinder, target, backends, mounted, secrets) if target else None,
         host_mounts=host_mounts if ctx.local or host_mounts else None,
         stored=reported,
-        live={**live, **external.live},
+        live=observed.live,
         features=features,
         unavailable=external.unavailable,
         volume_deployments=volume_deployments,

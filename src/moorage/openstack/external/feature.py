@@ -10,6 +10,7 @@ from moorage.core.conditions import find, from_wire
 from moorage.core.meta import JsonObject, ResourceType, controlled_by, is_terminating, status_of
 from moorage.core.outcome import Waiting
 from moorage.runtime.children import Ensure, Remove
+from moorage.runtime.ownership import foreign_object, is_predecessors
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
 NOT_INSTALLED: Final = "CRDNotInstalled"
@@ -55,6 +56,7 @@ class Feature:
         unwanted: children to delete if they exist.
         not_installed: the reason if an API is missing.
         listed: a kind and a label selector. Matching children that are not needed are deleted.
+        observed: further objects to read, from which the feature's final form is derived.
     """
 
     condition: str
@@ -64,6 +66,7 @@ class Feature:
     unwanted: tuple[tuple[ResourceType, str], ...] = ()
     not_installed: str = NOT_INSTALLED
     listed: tuple[ResourceType, str] | None = None
+    observed: tuple[tuple[ResourceType, str], ...] = ()
 
 
 class Observed(NamedTuple):
@@ -82,6 +85,9 @@ def next_step(
             return Waiting(feature.not_installed, f"{feature.path}: {why}", after=POLL)
     if waiting := _first_problem(feature, observed, children=False):
         return waiting
+    if waiting := _predecessor(feature, observed):
+        return waiting
+
     writes = [write for need in feature.needs for write in _writes(need, observed, owner_uid)]
     for resource, name in (*feature.unwanted, *_surplus(feature, observed)):
         live = observed.live.get((resource.kind, name))
@@ -106,6 +112,16 @@ def _writes(need: Need, observed: Observed, owner_uid: str) -> tuple[Ensure | Re
     if need.update is None or live is None or not controlled_by(live, owner_uid):
         return (ensure,)
     return need.update(ensure, live)
+
+
+def _predecessor(feature: Feature, observed: Observed) -> Waiting | None:
+    """Wait for the garbage collector, if the service was deleted and created again at once."""
+    for need in feature.needs:
+        live = observed.live.get((need.resource.kind, need.name))
+        if live is not None and need.manifest is not None and is_predecessors(live, need.manifest):
+            error = foreign_object(need.resource, live, need.manifest)
+            return Waiting(need.reason, f"{feature.path}: {error}", after=POLL)
+    return None
 
 
 def _surplus(feature: Feature, observed: Observed) -> list[tuple[ResourceType, str]]:

@@ -25,6 +25,7 @@ async def observe_features(
         was_used = find(stored, feature.condition) is not None
         if feature.listed is None:
             desired += [(need.resource, need.name) for need in feature.needs]
+            desired += feature.observed
             desired += feature.unwanted if was_used else ()
         elif feature.needs or was_used:
             resource, labels = feature.listed

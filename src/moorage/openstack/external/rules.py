@@ -8,15 +8,17 @@ from typing import Final, Literal, Protocol, TypeVar
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Waiting
 from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.sql_account import Account
 from moorage.openstack.types import Autoscaling, Cache, Gateway, SecretStoreRef
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Rule, Satisfied
 
 from .autoscaling import autoscaler_feature
 from .certificates import certificate_feature, tls_secrets_feature
-from .clusters import cache_feature, database_feature
+from .clusters import cache_feature
 from .feature import NOT_INSTALLED, Feature, Observed, next_step, problem_of
 from .gateway import route_feature
+from .mariadb import database_feature
 from .secret_store import store_feature
 
 FeatureStep = Literal[
@@ -73,9 +75,11 @@ Plan = TypeVar("Plan")
 State = TypeVar("State", bound=ServiceState)
 
 
-def common_features(instance: ServiceInstance, spec: ServiceSpec) -> dict[FeatureStep, Feature]:
+def common_features(
+    instance: ServiceInstance, spec: ServiceSpec, account: Account | None = None
+) -> dict[FeatureStep, Feature]:
     return {
-        "DatabaseCluster": database_feature(instance),
+        "DatabaseCluster": database_feature(instance, account),
         "DatabaseCertificate": certificate_feature(instance),
         "DatabaseTLS": tls_secrets_feature(instance),
         "Cache": cache_feature(spec.cache),
@@ -112,7 +116,8 @@ def prerequisite(
 
     def check(state: State) -> Satisfied | Outcome | Plan:
         result = rule.check(state)
-        return NOT_APPLICABLE if isinstance(result, Waiting) and not applies(state) else result
+        is_met = isinstance(result, Satisfied) or (isinstance(result, Waiting) and not applies(state))
+        return NOT_APPLICABLE if is_met else result
 
     return Rule(rule.condition, check)
 

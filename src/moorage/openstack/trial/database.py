@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
@@ -11,8 +12,10 @@ from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes
 from moorage.openstack.database import CONNECTION_SECRET, database_identity, resolve_connection
 from moorage.openstack.database_tls import tls_files
+from moorage.openstack.external.kinds import USER
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.sql_account import Account, choose_account, has_static_account
 from moorage.openstack.types import CABundleRef, Database, Deployment, SecretRef
 from moorage.runtime.drift import APPLIED
 
@@ -40,19 +43,52 @@ def database_trial(
     *,
     deployed: bool,
     cluster_problem: str = "",
+    account: Account | None = None,
 ) -> Trial:
     """Describe the trial of a database on a server.
 
     Args:
         instance: has the declared database, with the address of a `clusterRef`.
         secrets: those that the database refers to, by name.
-        cluster_problem: why a `clusterRef` is not ready, which postpones a move to it.
+        cluster_problem: why a `clusterRef` is not ready, which postpones a move to it or to a new `account`.
+        account: the login of a static `clusterRef`.
     """
-    declared = _declared(instance, secrets)
-    served = (served_connection(instance, NAME, live) or _unrecorded(instance, secrets, live)) if deployed else None
-    if cluster_problem and _is_elsewhere(instance, served):
+    declared = _declared(instance, secrets, account)
+    served = _served(instance, secrets, live) if deployed else None
+
+    is_new_account = account is not None and served is not None and served.user != account.name.encode()
+    if cluster_problem and (is_new_account or _is_elsewhere(instance, served)):
         declared = Unusable("spec.database.clusterRef", "ClusterNotReady", cluster_problem)
     return Trial(instance, NAME, declared, served, TrialCommand(script("try_database.py"), pods), annotations)
+
+
+def static_account(
+    instance: ServiceInstance, secrets: Secrets, live: Live, *, deployed: bool, only_password: SecretText | None = None
+) -> Account | None:
+    """Choose the login of a static `clusterRef`. `live` includes the service's User.
+
+    Pods cannot log in from the moment that their account has a new password. So it gets one only after any other change
+    of the connection, whose trial may fail and keep the pods on the old password.
+
+    Args:
+        only_password: the password that the account has been given, while it cannot be given another.
+    """
+    ref = instance.database.secret_ref
+    if ref is None or not has_static_account(instance.database):
+        return None
+
+    credentials, user = secrets.get(ref.name), live.get((USER.kind, instance.name))
+    served = _served(instance, secrets, live) if deployed else None
+    if served is None or not has_static_account(database_of(instance, served)):
+        return choose_account(instance, credentials, user)
+
+    served_password = SecretText(served.values["password"].decode())
+    account = choose_account(instance, credentials, user, served_password)
+    unrotated = replace(account, password=served_password)
+
+    declared = _declared(instance, secrets, unrotated)
+    is_only_change = isinstance(declared, Connection) and declared.values == served.values
+    return account if is_only_change and only_password in (None, account.password) else unrotated
 
 
 def is_move(trial: Trial) -> bool:
@@ -83,9 +119,13 @@ def _is_elsewhere(instance: ServiceInstance, served: Connection | None) -> bool:
     return database_identity(database_of(instance, served)) != database_identity(instance.database)
 
 
-def _declared(instance: ServiceInstance, secrets: Secrets) -> Connection | Unusable:
+def _served(instance: ServiceInstance, secrets: Secrets, live: Live) -> Connection | None:
+    return served_connection(instance, NAME, live) or _unrecorded(instance, secrets, live)
+
+
+def _declared(instance: ServiceInstance, secrets: Secrets, account: Account | None) -> Connection | Unusable:
     ref = instance.database.secret_ref
-    url = resolve_connection(instance, secrets.get(ref.name) if ref else None)
+    url = resolve_connection(instance, secrets.get(ref.name) if ref else None, account)
     if isinstance(url, SecretFault):
         return Unusable(_SOURCES["password"], "WaitingForDBCredentials", str(url))
     return _connection(instance.database, url.reveal(), secrets)
