@@ -79,8 +79,7 @@ spec:
                 properties:
                   clusterRef:
                     type: object
-                    description: A MariaDB of mariadb-operator, in which the database and a user named after the service are
-                      created.
+                    description: A MariaDB of mariadb-operator, in which the database and an account for the service are created.
                     properties:
                       name:
                         type: string

@@ -6,7 +6,7 @@ AllReady, Ready: The resource's declared settings are in effect.
 NotAllReady: Another condition is not met yet. Read the message, or run `moorage tree`.
 Paused: Moorage leaves this resource alone until you run `moorage resume`.
 ChangeHeldBack: A change is [held back](held-changes.md), and the previous settings keep running. Correct, revert or force it.
-ForeignObject: An object that Moorage needs to create already exists, and belongs to something else. Delete or rename that object.
+ForeignObject: An object that Moorage needs to create already exists, and belongs to something else. Deleting it can lose data, so first take the [precaution for its kind](troubleshooting.md#name-conflicts).
 WriteRefused: The API server refused a write, for example because of a quota, a policy or RBAC. Follow its response in the message.
 CRDOutdated: The installed CRD is older than the operator. Apply this release's `deploy/crds`.
 NotWorking: The resource is configured, but its health is Failing or is still being checked. Read `status.health`.
@@ -14,7 +14,7 @@ ChecksPass: Every health check passed.
 NotChecked: No health check can run in the resource's current state. Read its conditions.
 ProbePending: A check has no result yet. Wait for it.
 ProbeTimeout: A health check timed out. Check the server, and the operator's route to it.
-RemoteChildrenAbandoned: The target cluster stayed unavailable during a deletion. Delete the objects that remain there yourself.
+RemoteChildrenAbandoned: The target cluster stayed unavailable during a deletion. Its objects [remain there](../guides/target-clusters.md#delete-a-service), and may hold the only copy of its keys.
 
 # Causes of held changes
 UnsafeEdit: The edit would give users or groups new IDs. [Revert or force it](held-changes.md#new-ids).
@@ -54,7 +54,7 @@ DowngradeNotSupported: The declared release is older than the database. Declare 
 UpgradePathInvalid: The declared release cannot be reached in one upgrade. Upgrade through the releases in between.
 ClusterNotReady: The database, cache or broker that a `clusterRef` names is missing or not ready. Check its status.
 CacheNotShared: The Memcached has several replicas, so Keystone's workers would miss revocations. [Run one, or list the servers](other-operators.md#cache-and-broker).
-WaitingForDatabase: mariadb-operator is still preparing the database, or an upgrade waits for a move to another server. The message says which.
+WaitingForDatabase: mariadb-operator is still preparing the database or the account, a deleted service of the same name still has them, or an upgrade waits for a move to another server. The message says which.
 TestingConnection: New settings are in their [test before rollout](held-changes.md#what-is-tested). Wait for it.
 DeploymentReady: The API pods run the current configuration.
 WaitingForDeployment: The API pods are not all updated and ready. On an identity backend, it means that you must export its files and run the deployment tool.
@@ -122,7 +122,7 @@ FederationObjectsProvisioned: The identity provider and its protocol exist in Ke
 FederationObjectsDeleted: Moorage has removed the backend's single sign-on objects from Keystone.
 Adopting: Moorage is recording the existing settings before it changes them. Wait for it.
 AdoptedProviderDisabled: Someone disabled the identity provider in Keystone, and Moorage does not enable it. Follow the message.
-IdentityProviderNotFound: The adopted provider was deleted in Keystone. Create it there again, or delete and recreate the backend.
+IdentityProviderNotFound: The adopted provider was deleted in Keystone. Create it there again, or [recreate the backend](troubleshooting.md#recreate-a-resource).
 IdentityProviderCreated, IdentityProviderUpdated, IdentityProviderEnabled: Moorage made this change to the identity provider in Keystone.
 IdentityProviderReleased, Released: The login settings stay in Keystone, and Moorage no longer manages them.
 ReleaseFailed: Moorage could not release or restore a deleted backend's objects. Fix the error in the message.

@@ -103,7 +103,9 @@ async def restore_backup(
 
         async def write(writes: dict[str, bytes | None]) -> None:
             if not await store.commit(Transaction({FORMAT_KEY: claim}, writes)):
-                raise StorageError(where, "was changed during the restore", "Delete it and restore again")
+                raise StorageError(
+                    where, "was changed during the restore", "Stop whatever uses it, and restore into an empty store"
+                )
 
         for batch in _batches(archive, known):
             await write(batch)

@@ -11,9 +11,10 @@ from datetime import datetime
 from typing import Final, Literal, NamedTuple
 
 from moorage.core.digest import json_digest
-from moorage.core.meta import JsonObject, annotations_of, controlled_by, is_terminating, status_of
+from moorage.core.meta import JsonObject, annotations_of, controlled_by, controller_of, is_terminating, status_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.runtime.children import Create, Remove
+from moorage.runtime.ownership import name_conflict_advice
 
 from .database import database_identity
 from .kinds import CRON_JOB, JOB
@@ -111,7 +112,8 @@ def next_step(
     if live is None:
         return Create(JOB, desired)
     if not controlled_by(live, meta["ownerReferences"][0]["uid"]):
-        return Stalled(reasons.failed, f'Job "{name}" exists and is not owned by this resource; delete or rename it')
+        advice = name_conflict_advice(JOB.kind, controller_of(live))
+        return Stalled(reasons.failed, f'Job "{name}" exists and is not owned by this resource. {advice}')
 
     state = job_state(live)
     if state == "ending":

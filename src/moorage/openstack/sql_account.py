@@ -96,7 +96,7 @@ def _declared_password(
 
     if SecretText(text) != served and (not text.isascii() or "'" in text or "\\" in text):
         raise SecretFault(
-            f'Secret "{ref.name}", key "password": mariadb-operator would not set this password as it is;'
+            f'Secret "{ref.name}", key "password": the account would get another password than the pods;'
             " use only ASCII characters, and no apostrophe or backslash"
         )
     return SecretText(text)

@@ -44,7 +44,7 @@ class ForeignObject(TransportError):
 def name_conflict_advice(kind: str, owner: Ref | None) -> str:
     """Say what to do about another's object that has the name of a child. Its `owner` would only create it again."""
     if owner is not None:
-        advice = f"Leave it to that {owner.kind}, and choose another name for this resource if it is new"
+        advice = f"Leave it to {owner.kind} {owner.key.name}, and choose another name for this resource if it is new"
     else:
         advice = f"If nothing else needs it, first {_precaution(kind)}. Then delete it"
 

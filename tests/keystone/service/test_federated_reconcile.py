@@ -285,8 +285,8 @@ async def test_corrupt_key_pair_is_reported_and_not_overwritten(env: KeystoneHar
     found = (await env.keystone())["status"]["conditions"]
     (reported,) = [item["message"] for item in found if item["type"] == "IdentityBackendsReady"]
     assert (
-        "keystone-saml-sp: tls.key is not an unencrypted PEM private key; delete the Secret to generate a new pair"
-        in reported
+        "keystone-saml-sp: tls.key is not an unencrypted PEM private key;"
+        " restore it from a backup, or save a copy and delete the Secret to generate a new pair" in reported
     )
 
 

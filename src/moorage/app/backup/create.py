@@ -64,7 +64,7 @@ def _check(data: Path, target: Path) -> None:
     if not (data / STORE).is_file() or not (data / STORE).stat().st_size:
         raise InputError(str(data), f"has no {STORE}", "Name the data directory of `moorage up` with --data")
     if os.path.lexists(target):
-        raise InputError(str(target), "already exists", "Choose another name, or delete it first")
+        raise InputError(str(target), "already exists", "Choose another name, or move it away first")
     if not target.parent.is_dir():
         raise InputError(str(target.parent), "is not a directory", "Create it first")
     if target.parent.resolve().is_relative_to(data):

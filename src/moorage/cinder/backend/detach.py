@@ -78,7 +78,8 @@ def _remove_service(state: BackendState, cinder: Cinder) -> Plan | Waiting | Non
     progress = job_state(job)
     labels = job["metadata"].get("labels") or {}
     if not state.owns(job):
-        return Waiting("ServiceRemoveJobFailed", f'Job "{name}" exists and is not ours; delete it', after=_POLL)
+        message = f'Job "{name}" exists and is not ours. Let it finish, and delete it if nothing else needs it'
+        return Waiting("ServiceRemoveJobFailed", message, after=_POLL)
     if progress != "ending" and labels.get(names.BACKEND_UID) != state.backend.metadata.uid:
         return Plan("ServiceRemove", (Remove(JOB, job, "Foreground"),))  # of an earlier backend with this name
 

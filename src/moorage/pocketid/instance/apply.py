@@ -7,7 +7,7 @@ import string
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, key_of, with_finalizer
+from moorage.core.meta import JsonObject, controller_of, key_of, with_finalizer
 from moorage.core.secret import SecretText
 from moorage.kube.errors import Forbidden, Invalid, NotFound
 from moorage.kube.resources import SECRETS
@@ -181,7 +181,7 @@ async def _ensure(
     if deployed.child(kind, name) is None and not _is_owned(manifest):
         found = await ctx.refresh(rt, key_of(manifest))
         if found is not None and not is_retained_by(found, state.instance):
-            raise ForeignObject(rt, key_of(manifest), None)
+            raise ForeignObject(rt, key_of(manifest), controller_of(found))
     live = deployed.child(kind, name)
     if step == "Workload" and live is not None and state.owns(live) and is_takeover(state, deployed):
         await children.perform(ctx, children.TakeOver(rt, live))

@@ -205,8 +205,8 @@ def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, An
     for other in other_owners(ctx, state, external, id):
         if state.known_id != id or age(other) < (meta.creation_timestamp or "", meta.uid):
             return (
-                f"{external.kind.kind} {key_of(other)} already owns it; choose another name, or delete one of the two"
-                " resources"
+                f"{external.kind.kind} {key_of(other)} already owns it; choose another name, or set deletionPolicy"
+                " Retain on one of the two resources and delete that one"
             )
     return ""
 

@@ -168,8 +168,8 @@ async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: Writ
         return await _write_keys(ctx, state, plan)
     except (BadRequest, Forbidden, Invalid, TooLarge) as error:
         reason = (
-            f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is"
-            " immutable; otherwise check quota and admission policies"
+            f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): if it is immutable, save a"
+            " copy of its tokens and delete it; otherwise check quota and admission policies"
         )
         return replace(
             state, created_keys={}, failed=(*state.failed, (plan, RequestFailure(reason, after=REFUSED_POLL)))

@@ -33,6 +33,7 @@ from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, nfc
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import DELETE
+from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.spec import Event, Finalized
 
 from .authorization import denial_reason, weakened_settings
@@ -92,7 +93,7 @@ def secrets_are_ours(state: UserState) -> Decision[Plan]:
     names = ", ".join(state.foreign)
     return Waiting(
         "ForeignSecret",
-        f"Secret {names} exists and does not belong to this resource; delete or rename it",
+        f"Secret {names} exists and does not belong to this resource. {name_conflict_advice('Secret', None)}",
         after=REFUSED_POLL,
     )
 

@@ -38,6 +38,7 @@ async def test_duplicate_issuer_is_reported_on_the_newer_backend(env: Harness) -
     assert condition_message(obj, "ConfigProjected") == (
         "backend corp-ldap takes priority and is in use: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash are"
         " ignored). Change this backend, or delete one of them"
+        " after checking the effects with `moorage delete --dry-run`"
     )
     assert condition_message(obj, "ConfigProjected") in [
         event.message for event in events if event.reason == "IdentityBackendSkipped"

@@ -155,7 +155,10 @@ def _usable(state: KeystoneState, found: _Repository) -> Plan | Stalled | None:
     if found.live is None:
         return Plan(found.step, (GenerateKeys(found.secret), *_lost(state, found)))
     if why := problem(keys_of(found.live)):
-        text = f'Secret "{found.secret}": {why}. Restore it from a backup; to generate new keys, delete it'
+        text = (
+            f'Secret "{found.secret}": {why}. Restore it from a backup.'
+            f" To generate new keys instead, save a copy and delete it; {_harm_of_new_keys(found)}"
+        )
         return Stalled(f"{found.key_type}KeysInvalid", text)
     for secret in (found.live, found.staging):
         if secret is not None and state.has_other_controller(secret):
@@ -169,9 +172,13 @@ def _lost(state: KeystoneState, found: _Repository) -> tuple[Warn, ...]:
     """Warn about lost keys. An existing Deployment proves that there were keys before."""
     if state.child(DEPLOYMENT, state.name) is None:
         return ()
-    harm = "existing tokens are rejected" if found.key_type == "Fernet" else "stored credentials cannot be read"
+    harm = _harm_of_new_keys(found)
     text = f'Secret "{found.secret}" was missing, so new keys were generated: {harm} until it is restored from a backup'
     return (Warn(f"{found.key_type}KeysLost", text),)
+
+
+def _harm_of_new_keys(found: _Repository) -> str:
+    return "existing tokens are rejected" if found.key_type == "Fernet" else "stored credentials cannot be read"
 
 
 def _staged(state: KeystoneState, found: _Repository) -> Plan | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final, TypeAlias
 
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, controller_of, is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.quantity import parse_quantity
 from moorage.core.secret import SecretText
@@ -23,6 +23,7 @@ from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.value_sources import read_by_pod, secret_of
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
+from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.projection import rolled_out
 
 from . import pods, render
@@ -280,15 +281,15 @@ def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -
     if held and _pod_reads_key(state):
         message = (
             f'spec.encryptionKey.valueFrom cannot be compared with the key in Secret "{name}", which is still in use:'
-            " if they are the same, delete that Secret"
+            " if they are the same, save a copy of that Secret and delete it"
         )
         return Stalled("EncryptionKeyChanged", message)
     if not isinstance(declared, SecretText) or SecretText(declared.reveal().rstrip("\r\n")) == SecretText(held):
         return None
     message = (
         f'spec.encryptionKey differs from the key in Secret "{name}", which encrypts the data and is still in'
-        " use: restore the previous key; if you re-encrypted the data with Pocket-ID's own tool, delete that"
-        " Secret"
+        " use: restore the previous key; if you re-encrypted the data with Pocket-ID's own tool, save a"
+        " copy of that Secret, which older backups need, and delete it"
     )
     return Stalled("EncryptionKeyChanged", message)
 
@@ -326,10 +327,8 @@ def _not_ours(state: InstanceState, live: JsonObject) -> Outcome | None:
 
 def _foreign(kind: str, live: JsonObject) -> Outcome:
     name = live["metadata"]["name"]
-    return Stalled(
-        "ForeignObject",
-        f'{kind} "{name}" exists and does not belong to this instance; delete or rename it, or rename the instance',
-    )
+    advice = name_conflict_advice(kind, controller_of(live))
+    return Stalled("ForeignObject", f'{kind} "{name}" exists and does not belong to this instance. {advice}')
 
 
 STARTUP_RULES: Final[tuple[Rule, ...]] = (

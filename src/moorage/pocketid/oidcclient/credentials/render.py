@@ -194,7 +194,7 @@ def recorded(client: PocketIDOIDCClient, inputs: RenderInputs) -> Credentials:
 def foreign(client: PocketIDOIDCClient) -> str:
     return (
         f"Secret {client.secret_name} exists and does not belong to this client; it is left alone."
-        " Set spec.secret.name to another name; if nobody needs that Secret, delete it"
+        " Set spec.secret.name to another name; if nobody needs that Secret, save a copy and delete it"
     )
 
 

@@ -35,7 +35,7 @@ def no_conflict(state: ClientState) -> Decision:
         return None
     message = (
         f"PocketIDOIDCClient {state.conflict} already claims this client; set another spec.name or"
-        " spec.clientID, or delete one of the two"
+        " spec.clientID, or set deletionPolicy Retain on one of the two and delete that one"
     )
     return Waiting("Conflict", message, after=state.settings.resync)
 

@@ -125,7 +125,7 @@ def _deleted_by_hand(state: FederationState) -> RuleResult:
         return None
     message = (
         f"adopted identity provider {adopted.name} was deleted in Keystone; create it again there,"
-        " or delete and recreate this backend"
+        " or delete and recreate this backend, after checking the effects with `moorage delete --dry-run`"
     )
     return Waiting("IdentityProviderNotFound", message, after=OBJECT_POLL)
 

@@ -35,7 +35,10 @@ def has_no_conflicts(state: BackendState) -> RuleResult:
         return None
     names = ", ".join(conflict.name for conflict in state.conflicting)
     why = "; ".join(conflict.why for conflict in state.conflicting[:3])
-    message = f"backend {names} takes priority and is in use: {why}. Change this backend, or delete one of them"
+    message = (
+        f"backend {names} takes priority and is in use: {why}. Change this backend, or delete one of them"
+        " after checking the effects with `moorage delete --dry-run`"
+    )
     return Waiting("WaitingForProjection", message, after=POLL)
 
 

@@ -190,7 +190,10 @@ def pair_of(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Pair | Fa
     found = read_pair(data)
     if not isinstance(found, str):
         return found
-    regenerate = "delete the Secret to generate a new pair, then register the new SP metadata at the identity provider"
+    regenerate = (
+        "restore it from a backup, or save a copy and delete the Secret to generate a new pair,"
+        " then register the new SP metadata at the identity provider"
+    )
     fix = regenerate if generated else "put a PEM certificate and its RSA key there"
     return Fault("KeyPairUnavailable", f"key pair Secret {name}: {found}; {fix}")
 

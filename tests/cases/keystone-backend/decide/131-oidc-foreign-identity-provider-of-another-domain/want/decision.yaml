@@ -1,5 +1,6 @@
 Waiting:
   reason: ForeignFederationObject
-  message: 'identity provider acme exists in domain theirs, and Keystone cannot move it: delete it, or set another identityProviderName'
+  message: 'identity provider acme exists in domain theirs, and Keystone cannot move it: set another identityProviderName, or delete it if nobody uses it,
+    which also deletes its users'
   after: 30.0
   keep: false

@@ -6,11 +6,13 @@ conditions:
 - type: FederationObjectsReady
   status: 'False'
   reason: ForeignFederationObject
-  message: 'identity provider acme exists in domain theirs, and Keystone cannot move it: delete it, or set another identityProviderName'
+  message: 'identity provider acme exists in domain theirs, and Keystone cannot move it: set another identityProviderName, or delete it if nobody uses it,
+    which also deletes its users'
 - type: MappingsReady
   status: 'False'
   reason: ForeignFederationObject
-  message: 'identity provider acme exists in domain theirs, and Keystone cannot move it: delete it, or set another identityProviderName'
+  message: 'identity provider acme exists in domain theirs, and Keystone cannot move it: set another identityProviderName, or delete it if nobody uses it,
+    which also deletes its users'
 - type: ConfigProjected
   status: 'True'
   reason: ConfigProjected
@@ -18,12 +20,13 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'FederationObjectsReady: ForeignFederationObject: identity provider acme exists in domain theirs, and Keystone cannot move it: delete it, or
-    set another identityProviderName'
+  message: 'FederationObjectsReady: ForeignFederationObject: identity provider acme exists in domain theirs, and Keystone cannot move it: set another identityProviderName,
+    or delete it if nobody uses it, which also deletes its users'
 status:
   metadata: null
   serviceProvider: null
   samlSPMetadataSecretName: null
   applied: null
 events:
-- 'Warning ForeignFederationObject: identity provider acme exists in domain theirs, and Keystone cannot move it: delete it, or set another identityProviderName'
+- 'Warning ForeignFederationObject: identity provider acme exists in domain theirs, and Keystone cannot move it: set another identityProviderName, or delete
+  it if nobody uses it, which also deletes its users'

@@ -1,3 +1,3 @@
 outcome: Stalled
 reason: DBSyncFailed
-message: Job "keystone-db-sync" exists and is not owned by this resource; delete or rename it
+message: Job "keystone-db-sync" exists and is not owned by this resource. If nothing else needs it, first save a copy of it. Then delete it

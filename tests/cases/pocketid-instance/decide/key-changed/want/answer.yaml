@@ -2,7 +2,7 @@ outcome: Stalled
 after: null
 ready:
 - 'False EncryptionKeyChanged: spec.encryptionKey differs from the key in Secret "main-held-encryption-key", which encrypts the data and is still in use:
-  restore the previous key; if you re-encrypted the data with Pocket-ID''s own tool, delete that Secret'
+  restore the previous key; if you re-encrypted the data with Pocket-ID''s own tool, save a copy of that Secret, which older backups need, and delete it'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0
@@ -11,4 +11,4 @@ status:
   routeName: null
 events:
 - 'Warning EncryptionKeyChanged: spec.encryptionKey differs from the key in Secret "main-held-encryption-key", which encrypts the data and is still in use:
-  restore the previous key; if you re-encrypted the data with Pocket-ID''s own tool, delete that Secret'
+  restore the previous key; if you re-encrypted the data with Pocket-ID''s own tool, save a copy of that Secret, which older backups need, and delete it'

@@ -1,7 +1,8 @@
 outcome: Stalled
 after: null
 ready:
-- 'False ForeignObject: Secret "main-held-encryption-key" exists and does not belong to this instance; delete or rename it, or rename the instance'
+- 'False ForeignObject: Secret "main-held-encryption-key" exists and does not belong to this instance. If nothing else needs it, first save a copy, because
+  it may hold the only copy of a key or password. Then delete it'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0
@@ -9,4 +10,5 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Warning ForeignObject: Secret "main-held-encryption-key" exists and does not belong to this instance; delete or rename it, or rename the instance'
+- 'Warning ForeignObject: Secret "main-held-encryption-key" exists and does not belong to this instance. If nothing else needs it, first save a copy, because
+  it may hold the only copy of a key or password. Then delete it'
