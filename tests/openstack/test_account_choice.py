@@ -57,3 +57,10 @@ def test_unusual_password_is_refused_unless_it_is_in_use(password):
     assert password not in str(refused.fault)
 
     assert choose_account(INSTANCE, secret, served_password=SecretText(password)).fault is None
+
+
+def test_new_password_loses_its_newline():
+    secret = given.secret("keystone-db", {"password": 'p@ss/"w:rd\n'})
+
+    account = choose_account(INSTANCE, secret, served_password=SecretText("previous"))
+    assert (account.password, account.fault) == (SecretText('p@ss/"w:rd'), None)

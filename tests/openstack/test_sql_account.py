@@ -361,3 +361,16 @@ async def test_advice_about_foreign_objects_keeps_their_data_and_account(site):
     assert site.server.sql("SELECT id FROM data.project") == "7\n"
     assert site.can_write(site.name, "of-the-old-cloud")
     assert site.can_write(*await site.login_of_pods())
+
+
+@variant
+@only_keystone
+async def test_static_account_stays_while_the_dynamic_secret_declares_it(site):
+    await site.service.harness.drive()
+    await site.operator.reconcile()
+    [account] = site.accounts()
+
+    await site.store(username=f"{account}\n")
+    await site.edit(credentialsMode="Dynamic")
+    await site.settle()
+    assert site.can_write(*await site.login_of_pods())

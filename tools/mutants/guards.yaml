@@ -36,6 +36,11 @@ moorage/keystone/backend/reconcile/federation/group_gate.py:
 moorage/openstack/identity/administrators.py:
   tests: [tests/keystone/offboarding/test_guards.py, tests/keystone/test_successors.py]
 
+# SQL accounts
+moorage/openstack/sql_account.py:
+  tests: [tests/openstack/test_account_choice.py]
+  functions: [own_name, _is_current, _declared_password]
+
 # Plan enforcement
 moorage/app/state/approval.py:
   tests: [tests/keystone/state/test_enforcement.py]

@@ -79,7 +79,8 @@ def choose_account(
 
 def _is_current(instance: ServiceInstance, user: JsonObject) -> bool:
     cluster = instance.database.cluster_ref
-    is_on_cluster = cluster is not None and text_at(user, "spec", "mariaDbRef", "name") == cluster.name
+    assert cluster is not None
+    is_on_cluster = text_at(user, "spec", "mariaDbRef", "name") == cluster.name
     return is_on_cluster and controlled_by(user, instance.owner.uid) and not is_terminating(user)
 
 
