@@ -45,7 +45,6 @@ class Hydra:
 def hydra(folder: Path) -> Iterator[Hydra]:
     program, public, admin = built(CACHE / "hydra-2.3.0/bin/hydra"), free_port(), free_port()
     with postgres(folder / "postgres") as database:
-        database.sql(f"ALTER DATABASE {NAME} SET synchronous_commit = on")  # as durable as our store and audit log
         login = f"{USER}:{quote(database.password, safe='')}"
         environment = {
             # Hydra hangs under load with its default pool.

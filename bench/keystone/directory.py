@@ -99,7 +99,7 @@ async def _backend(folder: Path, relay: Relay) -> AsyncIterator[Path]:
 
 
 def _add_groups(directory: Directory, users: int) -> None:
-    """Load the tree again with the groups. A running server would take long to update each member's memberOf."""
+    """Load the tree again with the groups."""
     people = [f"uid=u{number},ou=people,{CORP}" for number in range(users)]
     groups = {"inner": people[:1], "cloud": [f"cn=inner,{CORP}", *people[1:]]}
 

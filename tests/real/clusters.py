@@ -25,9 +25,7 @@ DEBIAN_13 = Suite("trixie", ("galera-4", "mariadb-backup", "mariadb-server", "me
 RABBITMQ_4_3 = Suite("forky", ("procps", "rabbitmq-server"))
 DATABASE_SERVICE = "galera.openstack.svc.cluster.local"
 _PATH = {"PATH": "/usr/lib/rabbitmq/bin:/usr/sbin:/usr/bin", "LANG": "C.UTF-8"}
-_ERLANG_FLAGS = (
-    "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}"
-)
+_ERLANG_FLAGS = "+S 1 -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}"
 
 
 class Member:
@@ -84,7 +82,7 @@ class Memcached(Member):
     port = 11211
 
     def argv(self) -> list[str]:
-        return ["memcached", "--user=root", f"--listen={self.host}", "--threads=1"]
+        return ["memcached", "--user=root", f"--listen={self.host}"]
 
 
 class Galera(Member):

@@ -339,7 +339,7 @@ def existing_cloud(
     shutil.copytree(_migrated_data(packages), database.data)
     database.temporary.mkdir()
     memcached = [program(Path("/usr/bin/memcached"), "memcached"), "--listen=127.0.0.1", "--user=nobody"]
-    memcached += [f"--port={cloud.memcached_port}", "--threads=1"]
+    memcached += [f"--port={cloud.memcached_port}"]
     with ExitStack() as stack:
         stack.enter_context(running(Command("memcached", memcached, folder), port=cloud.memcached_port))
         stack.callback(database.stop)

@@ -33,6 +33,10 @@ class Postgres(Database):
     engine: ClassVar[str] = "PostgreSQL"
     stop_signal: ClassVar[int] = signal.SIGINT
 
+    @property
+    def settings(self) -> dict[str, object]:
+        return {"listen_addresses": "127.0.0.1", "port": self.port, "unix_socket_directories": self.folder}
+
     def prepare(self) -> None:
         argv = [binary("initdb"), "--pgdata", str(self.data), "--username=postgres", "--encoding=UTF8"]
         argv += ["--locale=C.UTF-8", "--auth-local=trust", "--auth-host=scram-sha-256", "--no-sync"]
@@ -40,11 +44,7 @@ class Postgres(Database):
         subprocess.run(as_user("postgres", argv), check=True, capture_output=True)
 
     def _argv(self) -> list[str]:
-        settings = {
-            "listen_addresses": "127.0.0.1", "port": self.port, "unix_socket_directories": self.folder,
-            "shared_buffers": "32MB", "synchronous_commit": "off",
-        }  # fmt: skip
-        words = [word for name, value in settings.items() for word in ("-c", f"{name}={value}")]
+        words = [word for name, value in self.settings.items() for word in ("-c", f"{name}={value}")]
         return as_user("postgres", [binary("postgres"), "-D", str(self.data), *words])
 
     def _setup_statements(self) -> Sequence[str]:

@@ -18,6 +18,13 @@ VERSION_4 = Path(os.environ.get("MOORAGE_CACHE", Path.home() / ".cache" / "moora
 AS_4_3 = "deprecated_features.permit.transient_nonexcl_queues = false\n"
 """The default of RabbitMQ 4.3, which conda-forge does not have."""
 PASSWORD = "rabbit@password"
+CONF = """\
+listeners.tcp.1 = 127.0.0.1:{port}
+log.console = true
+log.file = false
+default_user = openstack
+default_pass = {password}
+"""
 
 
 @dataclass(frozen=True)
@@ -38,17 +45,14 @@ class RabbitMq:
 def rabbitmq(folder: Path, programs: Path = BIN, settings: str = "") -> Iterator[RabbitMq]:
     port, epmd_port = free_port(), free_port()
     folder.mkdir(parents=True, exist_ok=True)
-    (folder / "rabbitmq.conf").write_text(
-        f"listeners.tcp.1 = 127.0.0.1:{port}\nlog.console = true\nlog.file = false\n"
-        f"default_user = openstack\ndefault_pass = {PASSWORD}\n{settings}"
-    )
+    (folder / "rabbitmq.conf").write_text(CONF.format(port=port, password=PASSWORD) + settings)
     environment = {
         "PATH": f"{programs}:{os.environ['PATH']}",
         "HOME": str(folder),
         "LANG": "C.UTF-8",
         "ERL_EPMD_ADDRESS": "127.0.0.1",
         "ERL_EPMD_PORT": str(epmd_port),
-        "ERL_FLAGS": "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+        "ERL_FLAGS": "+S 1 -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
         "RABBITMQ_NODENAME": "test@localhost",
         "RABBITMQ_DIST_PORT": str(free_port()),
         "RABBITMQ_CONF_ENV_FILE": os.devnull,

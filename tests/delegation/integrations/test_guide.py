@@ -41,7 +41,8 @@ def release(request, tmp_path_factory):
 def memcached(tmp_path):
     port = free_port()
     with running(
-        Command("memcached", ["memcached", "-l", "127.0.0.1", "-p", str(port), "-u", "nobody"], tmp_path), port=port
+        Command("memcached", ["memcached", "--listen=127.0.0.1", f"--port={port}", "--user=nobody"], tmp_path),
+        port=port,
     ):
         yield f"127.0.0.1:{port}"
 

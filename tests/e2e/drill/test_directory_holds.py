@@ -15,7 +15,7 @@ MAX_FAILURES = 5
 
 def enable_lockouts(directory):
     conf = directory.folder / "slapd.conf"
-    with_module = conf.read_text().replace("moduleload refint", "moduleload refint\nmoduleload ppolicy")
+    with_module = conf.read_text().replace("moduleload back_mdb", "moduleload back_mdb\nmoduleload ppolicy")
     conf.write_text(f'{with_module}overlay ppolicy\nppolicy_default "{POLICY}"\n')
     directory.stop()
     directory.start()

@@ -36,7 +36,6 @@ fsid = {fsid}
 mon host = {addresses}
 public addr = {host}
 cluster addr = {host}
-auth allow insecure global id reclaim = false
 keyring = {folder}/keyring
 run dir = {folder}
 crash dir = {folder}
@@ -44,19 +43,9 @@ admin socket =
 log file =
 mon cluster log file = {folder}/cluster.log
 osd pool default size = 1
-osd pool default min size = 1
-osd pool default pg autoscale mode = off
-osd crush chooseleaf type = 0
-mon warn on pool no redundancy = false
 mon data avail crit = 1
-# Commit and report promptly, but never take a starved daemon for dead.
+# By default, each new pool, user or snapshot waits for up to a second.
 paxos propose interval = 0.05
-mon tick interval = 1
-mgr tick period = 1
-mgr stats period = 1
-mon mgr beacon grace = 600
-mon osd down out interval = 86400
-mgr initial modules =
 [mon]
 mon data = {folder}/mon
 keyring = {folder}/mon/keyring
@@ -68,7 +57,6 @@ log to stderr = true
 bluestore block size = {size}
 bluestore cache autotune = false
 bluestore cache size = 67108864
-osd mon report interval = 1
 [mgr]
 mgr data = {folder}/mgr
 log to stderr = true

@@ -1,7 +1,6 @@
 """A private OpenLDAP server (Debian's slapd), loaded from an LDIF file.
 
-Anonymous clients may only bind, as in a corporate directory. The server fills in memberOf for groups created while it
-runs.
+It has the schemas, indexes, limits and access rules of a new Debian installation, and no overlay.
 """
 
 from __future__ import annotations
@@ -27,25 +26,23 @@ ROOT_PASSWORD = "directory-manager"  # noqa: S105 - of a throwaway directory
 CONF = """\
 include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/nis.schema
 include /etc/ldap/schema/inetorgperson.schema
 modulepath /usr/lib/ldap
 moduleload back_mdb
-moduleload memberof
-moduleload refint
 pidfile "{folder}/slapd.pid"
 argsfile "{folder}/slapd.args"
 {settings}
 database mdb
-maxsize 67108864
+maxsize 1073741824
 suffix "{suffix}"
 rootdn "cn=manager,{suffix}"
 rootpw {password}
 directory "{folder}/db"
-overlay memberof
-overlay refint
-refint_attributes member memberOf
+index objectClass,cn,uid,uidNumber,gidNumber,member,memberUid eq
 access to attrs=userPassword by self write by anonymous auth by * none
-access to * by users read by anonymous auth
+access to attrs=shadowLastChange by self write by * read
+access to * by * read
 """
 
 

@@ -16,7 +16,6 @@ from tests.real.keystone import image, prepare, sandbox
 from tests.real.ports import free_port
 from tests.real.relay import Relay
 
-from moorage.demo.servers import slapd
 from moorage.keystone.backend.clients.ldap.estimate import estimate
 from moorage.keystone.backend.clients.ldap.target import target_of
 from moorage.keystone.backend.rollout.ldap_trial import script_files
@@ -165,10 +164,7 @@ def test_served_address_that_hangs_holds_nothing(directory, tmp_path):
         assert loss_in_job(tmp_path, edit_at(directory.url, {"url": silent}, {})) == Loss()
 
 
-def test_requests_do_not_grow_with_the_directory(tmp_path, monkeypatch):
-    indexed = "maxsize 1073741824\nindex objectClass,uid,ou,member eq"
-    monkeypatch.setattr(slapd, "CONF", slapd.CONF.replace("maxsize 67108864", indexed))
-
+def test_requests_do_not_grow_with_the_directory(tmp_path):
     def searches(users):
         folder = tmp_path / str(users)
         members = "".join(f"member: uid=u{number},ou=people,{CORP}\n" for number in range(users // 10))
