@@ -552,10 +552,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Requested quantities by resource name.
+                            x-kubernetes-map-type: granular
                           limits:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Maximum quantities by resource name.
+                            x-kubernetes-map-type: granular
                       terminationGracePeriodSeconds:
                         type: integer
                         format: int64
@@ -572,6 +574,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                         description: apps/v1 DeploymentStrategy; default RollingUpdate with maxUnavailable 0 and maxSurge
                           1, unless Recreate is required.
+                        x-kubernetes-map-type: atomic
                       topologySpreadConstraints:
                         type: array
                         items:
@@ -648,15 +651,18 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 NodeAffinity.
+                            x-kubernetes-map-type: atomic
                           podAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAffinity.
+                            x-kubernetes-map-type: atomic
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
                               has a replica.
+                            x-kubernetes-map-type: atomic
                       verticalAutoscaling:
                         type: object
                         description: A VerticalPodAutoscaler for the pods.
@@ -679,10 +685,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The lowest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                           maxAllowed:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The highest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                         required:
                         - updateMode
                     x-kubernetes-validations:
@@ -752,10 +760,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Requested quantities by resource name.
+                            x-kubernetes-map-type: granular
                           limits:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Maximum quantities by resource name.
+                            x-kubernetes-map-type: granular
                       terminationGracePeriodSeconds:
                         type: integer
                         format: int64
@@ -772,6 +782,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                         description: apps/v1 DeploymentStrategy; default RollingUpdate with maxUnavailable 0 and maxSurge
                           1, unless Recreate is required.
+                        x-kubernetes-map-type: atomic
                       topologySpreadConstraints:
                         type: array
                         items:
@@ -848,15 +859,18 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 NodeAffinity.
+                            x-kubernetes-map-type: atomic
                           podAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAffinity.
+                            x-kubernetes-map-type: atomic
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
                               has a replica.
+                            x-kubernetes-map-type: atomic
                       verticalAutoscaling:
                         type: object
                         description: A VerticalPodAutoscaler for the pods.
@@ -879,10 +893,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The lowest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                           maxAllowed:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The highest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                         required:
                         - updateMode
                     x-kubernetes-validations:
@@ -913,10 +929,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Requested quantities by resource name.
+                            x-kubernetes-map-type: granular
                           limits:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Maximum quantities by resource name.
+                            x-kubernetes-map-type: granular
                       terminationGracePeriodSeconds:
                         type: integer
                         format: int64
@@ -933,6 +951,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                         description: apps/v1 DeploymentStrategy; default RollingUpdate with maxUnavailable 0 and maxSurge
                           1, unless Recreate is required.
+                        x-kubernetes-map-type: atomic
                       topologySpreadConstraints:
                         type: array
                         items:
@@ -1009,15 +1028,18 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 NodeAffinity.
+                            x-kubernetes-map-type: atomic
                           podAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAffinity.
+                            x-kubernetes-map-type: atomic
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
                               has a replica.
+                            x-kubernetes-map-type: atomic
                       verticalAutoscaling:
                         type: object
                         description: A VerticalPodAutoscaler for the pods.
@@ -1040,10 +1062,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The lowest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                           maxAllowed:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The highest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                         required:
                         - updateMode
                     x-kubernetes-validations:
@@ -1063,10 +1087,12 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Requested quantities by resource name.
+                        x-kubernetes-map-type: granular
                       limits:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
+                        x-kubernetes-map-type: granular
                   migrateTo:
                     type: array
                     items:
@@ -1078,7 +1104,7 @@ spec:
                       of all backends of these types, and for NFS a privileged sidecar. `[]` turns off the warning that volumes
                       cannot move.
                     maxItems: 2
-                    x-kubernetes-list-type: set
+                    x-kubernetes-list-type: atomic
                     example:
                     - NFS
                     - RBD
@@ -1202,10 +1228,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Requested quantities by resource name.
+                            x-kubernetes-map-type: granular
                           limits:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: Maximum quantities by resource name.
+                            x-kubernetes-map-type: granular
                       terminationGracePeriodSeconds:
                         type: integer
                         format: int64
@@ -1222,6 +1250,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                         description: apps/v1 DeploymentStrategy; default RollingUpdate with maxUnavailable 0 and maxSurge
                           1, unless Recreate is required.
+                        x-kubernetes-map-type: atomic
                       topologySpreadConstraints:
                         type: array
                         items:
@@ -1298,15 +1327,18 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 NodeAffinity.
+                            x-kubernetes-map-type: atomic
                           podAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAffinity.
+                            x-kubernetes-map-type: atomic
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
                               has a replica.
+                            x-kubernetes-map-type: atomic
                       verticalAutoscaling:
                         type: object
                         description: A VerticalPodAutoscaler for the pods.
@@ -1329,10 +1361,12 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The lowest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                           maxAllowed:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                             description: The highest `cpu` and `memory` to request.
+                            x-kubernetes-map-type: granular
                         required:
                         - updateMode
                     x-kubernetes-validations:
@@ -1359,10 +1393,12 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Requested quantities by resource name.
+                        x-kubernetes-map-type: granular
                       limits:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
+                        x-kubernetes-map-type: granular
                   priorityClassName:
                     type: string
                     description: Priority class of the pods.
@@ -1416,15 +1452,18 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 NodeAffinity.
+                        x-kubernetes-map-type: atomic
                       podAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 PodAffinity.
+                        x-kubernetes-map-type: atomic
                       podAntiAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has
                           a replica.
+                        x-kubernetes-map-type: atomic
               dbPurge:
                 type: object
                 description: Removal of the rows of deleted resources.
@@ -1515,6 +1554,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                     description: An autoscaling/v2 HorizontalPodAutoscalerBehavior.
+                    x-kubernetes-map-type: atomic
                 required:
                 - maxReplicas
                 x-kubernetes-validations:
@@ -1658,7 +1698,7 @@ spec:
                   type: string
                 description: Names of Moorage's run-time patches of Cinder to turn off. A change restarts all services.
                 maxItems: 64
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
                 example:
                 - free-clone-sources
               targetClusterRef:

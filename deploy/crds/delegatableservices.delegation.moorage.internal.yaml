@@ -87,7 +87,7 @@ spec:
                 description: SPIFFE IDs of the service. The last path segment may be *.
                 minItems: 1
                 maxItems: 64
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
                 example:
                 - spiffe://cloud.example/service/heat
               displayName:
@@ -119,7 +119,7 @@ spec:
                   pattern: ^[a-z0-9][a-z0-9_-]*$
                 description: Audiences for which this client may introspect narrowed tokens.
                 maxItems: 16
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
               maxRoles:
                 type: array
                 items:
@@ -130,7 +130,7 @@ spec:
                   Unset means no ceiling.
                 minItems: 1
                 maxItems: 100
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
               maxGrantLifetimeSeconds:
                 type: integer
                 format: int64

@@ -274,10 +274,12 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Requested quantities by resource name.
+                        x-kubernetes-map-type: granular
                       limits:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
+                        x-kubernetes-map-type: granular
                   terminationGracePeriodSeconds:
                     type: integer
                     format: int64
@@ -293,6 +295,7 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                     description: apps/v1 DeploymentStrategy; default RollingUpdate with maxUnavailable 0 and maxSurge 1, unless
                       Recreate is required.
+                    x-kubernetes-map-type: atomic
                   topologySpreadConstraints:
                     type: array
                     items:
@@ -369,15 +372,18 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 NodeAffinity.
+                        x-kubernetes-map-type: atomic
                       podAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 PodAffinity.
+                        x-kubernetes-map-type: atomic
                       podAntiAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has
                           a replica.
+                        x-kubernetes-map-type: atomic
                   verticalAutoscaling:
                     type: object
                     description: A VerticalPodAutoscaler for the pods.
@@ -400,10 +406,12 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: The lowest `cpu` and `memory` to request.
+                        x-kubernetes-map-type: granular
                       maxAllowed:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: The highest `cpu` and `memory` to request.
+                        x-kubernetes-map-type: granular
                     required:
                     - updateMode
                 x-kubernetes-validations:
@@ -423,10 +431,12 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Requested quantities by resource name.
+                        x-kubernetes-map-type: granular
                       limits:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
+                        x-kubernetes-map-type: granular
                   priorityClassName:
                     type: string
                     description: Priority class of the pods.
@@ -480,15 +490,18 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 NodeAffinity.
+                        x-kubernetes-map-type: atomic
                       podAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 PodAffinity.
+                        x-kubernetes-map-type: atomic
                       podAntiAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has
                           a replica.
+                        x-kubernetes-map-type: atomic
               fernet:
                 type: object
                 description: Keys that encrypt tokens.
@@ -631,10 +644,12 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Requested quantities by resource name.
+                        x-kubernetes-map-type: granular
                       limits:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
+                        x-kubernetes-map-type: granular
                   trustedDashboards:
                     type: array
                     items:
@@ -739,6 +754,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                     description: An autoscaling/v2 HorizontalPodAutoscalerBehavior.
+                    x-kubernetes-map-type: atomic
                 required:
                 - maxReplicas
                 x-kubernetes-validations:

@@ -86,9 +86,7 @@ spec:
                   - name
                 description: Complete list of permissions. Removing one revokes it from every client.
                 maxItems: 100
-                x-kubernetes-list-type: map
-                x-kubernetes-list-map-keys:
-                - key
+                x-kubernetes-list-type: atomic
               cimdAccess:
                 type: boolean
                 description: Whether every client with a metadata document may use the API; absent leaves it as it is.
@@ -103,7 +101,7 @@ spec:
                   allows; [] allows only the API's own. When set, grants to all other clients are revoked, including manual
                   ones.
                 maxItems: 512
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
               instanceSelector:
                 type: object
                 description: Labels of the PocketIDInstance that the object belongs to, in any namespace; exactly one must

@@ -227,7 +227,7 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 description: Other namespaces that may use the instance. Unset allows all; [] allows only the instance's own.
                 maxItems: 512
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
               adminNamespaces:
                 type: array
                 items:
@@ -239,7 +239,7 @@ spec:
                   to clients in other namespaces. Anyone who can write PocketIDUsers there has full control of the server.
                   Default: none.'
                 maxItems: 512
-                x-kubernetes-list-type: set
+                x-kubernetes-list-type: atomic
               OIDCClientRotation:
                 type: object
                 description: How often clients rotate their secrets.
@@ -881,16 +881,19 @@ spec:
                 x-kubernetes-preserve-unknown-fields: true
                 description: 'Requests and limits, as in a container. Default: 50m and 64Mi, limited to 1 and 512Mi; `{}`
                   sets none.'
+                x-kubernetes-map-type: atomic
               podSecurityContext:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: 'Pod security context, merged over the defaults: non-root, IDs 1000 and the RuntimeDefault seccomp
                   profile.'
+                x-kubernetes-map-type: atomic
               containerSecurityContext:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: 'Container security context, merged over the defaults: no privilege escalation, no capabilities
                   and a read-only root file system.'
+                x-kubernetes-map-type: atomic
               hostUsers:
                 type: boolean
                 description: Whether the pod shares the host's user namespace.
@@ -911,23 +914,28 @@ spec:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Additional fields of the pod template, merged into it.
+                x-kubernetes-map-type: atomic
               serviceTemplate:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Fields of a ServiceSpec; the selector and the ports http and metrics stay the operator's. Anything
                   under metadata or spec is merged into the Service instead.
+                x-kubernetes-map-type: atomic
               startupProbe:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Overrides the default startup probe.
+                x-kubernetes-map-type: atomic
               readinessProbe:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Overrides the default readiness probe.
+                x-kubernetes-map-type: atomic
               livenessProbe:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
                 description: Overrides the default liveness probe.
+                x-kubernetes-map-type: atomic
               metrics:
                 type: object
                 description: The server's own metrics.
@@ -988,6 +996,7 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                     description: Fields of an HTTPRouteSpec, whose rules follow the default rule. Anything under metadata
                       or spec is merged into the route instead.
+                    x-kubernetes-map-type: atomic
               tls:
                 type: object
                 description: TLS termination in the server.

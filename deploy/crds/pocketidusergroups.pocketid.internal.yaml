@@ -69,9 +69,7 @@ spec:
                   - value
                 description: Complete list of custom claims for the members' tokens.
                 maxItems: 128
-                x-kubernetes-list-type: map
-                x-kubernetes-list-map-keys:
-                - key
+                x-kubernetes-list-type: atomic
               users:
                 type: object
                 description: Group members, in addition to those added by LDAP or in Pocket-ID's UI.

@@ -375,9 +375,7 @@ spec:
                   - value
                 description: Complete list of custom claims for the user's tokens.
                 maxItems: 128
-                x-kubernetes-list-type: map
-                x-kubernetes-list-map-keys:
-                - key
+                x-kubernetes-list-type: atomic
               apiKeys:
                 type: array
                 items:
@@ -425,9 +423,7 @@ spec:
                   - name
                 description: Pocket-ID API keys for the user.
                 maxItems: 32
-                x-kubernetes-list-type: map
-                x-kubernetes-list-map-keys:
-                - name
+                x-kubernetes-list-type: atomic
               instanceSelector:
                 type: object
                 description: Labels of the PocketIDInstance that the object belongs to, in any namespace; exactly one must

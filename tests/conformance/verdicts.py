@@ -87,7 +87,7 @@ class AdmissionServer:
         finally:
             client.close()
 
-    def _served(self) -> bool:
+    def is_served(self) -> bool:
         """Whether every kind can be listed. An established kind returns 429 until its watch cache is filled."""
         return all(self.send("GET", resource.path("default")).status == 200 for resource in self._resources.values())
 
@@ -95,7 +95,7 @@ class AdmissionServer:
         """Install the CRDs and webhooks, and wait until both are active."""
         for kind in KINDS:
             self.must("POST", CRDS, kind.crd())
-        poll(self._served, what="kinds served")
+        poll(self.is_served, what="kinds served")
         self.target.hooks.programs.update(Webhooks(ADMISSIONS, self.siblings).responders())
         client_config = {"url": self.target.hooks.url, "caBundle": self.target.hooks.authority.bundle}
         for configuration in webhook_configurations(ADMISSIONS, client_config):
@@ -204,9 +204,9 @@ def _verdict(response: Response) -> Verdict:
 
 
 @contextmanager
-def with_admission(target: Target) -> Iterator[AdmissionServer]:
+def with_admission(target: Target, server: type[AdmissionServer] = AdmissionServer) -> Iterator[AdmissionServer]:
     """Install Moorage's CRDs and webhooks for the duration of the block."""
-    session = AdmissionServer(target)
+    session = server(target)
     try:
         session.install()
         yield session

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from moorage.app.apply_ownership import LAST_APPLIED, prepare, removes_fields
-from moorage.app.cluster import FIELD_MANAGER, Located, locate
+from moorage.app.cluster import FIELD_MANAGER, Located, locate, without_null_fields
 from moorage.app.lint import lint_manifests
 from moorage.app.selection import Named
 from moorage.core.errors import RefusedError
@@ -135,9 +135,10 @@ async def _live(client: Client, item: Located) -> JsonObject | None:
 
 def _body(item: Located) -> JsonObject:
     """Send `stringData` as `data`. The server does not track the former, so a removed key would stay."""
+    assert item.resource
     obj = item.manifest.object
     if item.resource != SECRETS:
-        return obj
+        return without_null_fields(obj, item.resource)
     return {name: value for name, value in obj.items() if name != "stringData"} | {"data": as_stored(obj)["data"]}
 
 

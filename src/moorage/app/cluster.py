@@ -186,6 +186,13 @@ async def resource_of(client: Client, api_version: str, kind: str) -> ResourceTy
     raise InputError(f"{api_version} {kind}", "the server does not serve this kind", "Are its CRDs installed?")
 
 
+def without_null_fields(obj: JsonObject, resource: ResourceType) -> JsonObject:
+    """Drop the null fields of a Moorage resource. Server-side apply would empty a stored block and not remove it."""
+    from moorage.schema.nulls import without_nulls
+
+    return without_nulls(kind_named(resource.kind).structural.root, obj) if resource in KIND_NAMES else obj
+
+
 def desired_state(obj: JsonObject, resource: ResourceType, namespace: str) -> JsonObject:
     """Drop status and server-managed metadata, and default the namespace."""
     meta = {name: value for name, value in obj.get("metadata", {}).items() if name not in SERVER_METADATA}

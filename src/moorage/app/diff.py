@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from moorage.app.cluster import FIELD_MANAGER, SERVER_METADATA, desired_state, resource_of
+from moorage.app.cluster import FIELD_MANAGER, SERVER_METADATA, desired_state, resource_of, without_null_fields
 from moorage.app.projected import digest, rendered
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields
@@ -49,7 +49,7 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
         desired = desired_state(manifest.object, resource, namespace)
         from_server.clear()
         try:
-            live, future = await _dry_run(client, resource, desired)
+            live, future = await _dry_run(client, resource, without_null_fields(desired, resource))
         except (BadRequest, Forbidden, Invalid) as error:
             refused.append(f"{manifest.file}: document {manifest.document}: {error}")
             continue

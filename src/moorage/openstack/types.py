@@ -178,8 +178,8 @@ class Cache(Model):
 class Resources(Model):
     """Compute resources of the service's container."""
 
-    requests: dict[str, Any] | None = field(None, doc="Requested quantities by resource name.")
-    limits: dict[str, Any] | None = field(None, doc="Maximum quantities by resource name.")
+    requests: dict[str, Any] | None = field(None, doc="Requested quantities by resource name.", map_type="granular")
+    limits: dict[str, Any] | None = field(None, doc="Maximum quantities by resource name.", map_type="granular")
 
 
 class Toleration(Model):
@@ -215,8 +215,12 @@ class VerticalAutoscaling(Model):
     min_replicas: int | None = field(
         None, doc="No pod is evicted while fewer run; the autoscaler's default is 2.", minimum=1, format="int32"
     )
-    min_allowed: dict[str, Any] | None = field(None, doc="The lowest `cpu` and `memory` to request.")
-    max_allowed: dict[str, Any] | None = field(None, doc="The highest `cpu` and `memory` to request.")
+    min_allowed: dict[str, Any] | None = field(
+        None, doc="The lowest `cpu` and `memory` to request.", map_type="granular"
+    )
+    max_allowed: dict[str, Any] | None = field(
+        None, doc="The highest `cpu` and `memory` to request.", map_type="granular"
+    )
 
 
 class Jobs(Model):

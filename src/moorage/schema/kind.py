@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 from moorage.core.meta import JsonObject, ResourceType
 
-from .crd.generate import resource_schema
+from .crd.generate import published_schema, resource_schema
 from .model import Resource
 from .rule import Column
 
@@ -54,7 +54,7 @@ class Kind(Generic[R]):
             "name": self.version,
             "served": True,
             "storage": True,
-            "schema": {"openAPIV3Schema": self.schema()},
+            "schema": {"openAPIV3Schema": published_schema(self.schema())},
         }
         if "status" in self.model.model_fields:
             version["subresources"] = {"status": {}}

@@ -30,6 +30,7 @@ _BOUND_NAMES: Final = {
     "pattern": "pattern", "min_items": "minItems", "max_items": "maxItems",
     "min_properties": "minProperties", "max_properties": "maxProperties", "format": "format",
     "list_type": "x-kubernetes-list-type", "list_map_keys": "x-kubernetes-list-map-keys",
+    "map_type": "x-kubernetes-map-type",
 }  # fmt: skip
 
 
@@ -49,6 +50,7 @@ def field(
     max_properties: int | None = None,
     list_type: ListType | None = None,
     list_map_keys: tuple[str, ...] = (),
+    map_type: Literal["atomic", "granular"] | None = None,
     format: str | None = None,
     rules: tuple[Rule, ...] = (),
     default_in_schema: bool = True,
@@ -62,6 +64,8 @@ def field(
             unless `default_in_schema` is False.
         doc: the description in the CRD, `explain` and the reference.
         alias: the JSON name, if it is not the attribute in camelCase (`treeDN`).
+        list_type: `set` and `map` refuse duplicates. In a spec, the CRD declares every list as atomic.
+        map_type: `granular` lets several field managers share a free-form block that has no nested blocks.
         format: an OpenAPI format, such as `int32` or `date-time`.
         rules: CEL rules for this field.
         example: a valid value, shown in the CRD and by `explain`.
@@ -82,6 +86,7 @@ def field(
         "format": format,
         "list_type": list_type,
         "list_map_keys": list(list_map_keys) or None,
+        "map_type": map_type,
     }
     bounds = tuple((_BOUND_NAMES[name], value) for name, value in given.items() if value is not None)
     marks = Marks(bounds, tuple(rules), default_in_schema, example, required_in_schema)

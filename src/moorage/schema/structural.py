@@ -63,6 +63,10 @@ class Structural:
         found.errors += self._list_errors(obj, old, start)
         return Verdict(tuple(found.errors), kept=tuple(found.ratcheted))
 
+    def duplicates(self, obj: JsonObject) -> list[FieldError]:
+        """Report the repeated items of sets and keyed lists. `validate` includes this check."""
+        return self._list_errors(obj, None, None)
+
     def _list_errors(self, obj: JsonObject, old: JsonObject | None, start: Any) -> list[FieldError]:
         if not has_lists(self.root):
             return []

@@ -2,43 +2,17 @@
 
 from __future__ import annotations
 
-import base64
-import json
-import subprocess
-import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass
-from pathlib import Path
 
 import pytest
-from tests.real.kubectl import Kubectl, programs
-from tests.real.kubernetes import Kubernetes, kubernetes, write_kubeconfig
-from tests.real.ports import free_port
-from tests.real.process import Command, Process
+from tests.real.kubernetes import kubernetes
 
+from .cluster_operator import operator
 from .deployment import RESYNC, connect, pocketid
 from .stages import Open, Restart, full_lifecycle, namespace_deletion
 
 pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
-
-
-@dataclass
-class Operator:
-    """`moorage run` as a process that can be killed and started again."""
-
-    command: Command
-    process: Process | None = None
-
-    def start(self) -> None:
-        self.process = self.command.start()
-
-    def restart(self) -> None:
-        """Kill the process and start a new one, as after a node failure."""
-        assert self.process is not None
-        self.process.child.kill()
-        self.process.child.wait()
-        self.start()
 
 
 @dataclass(frozen=True)
@@ -47,43 +21,6 @@ class Cluster:
 
     open: Open
     restart: Restart
-
-
-def _install(api: Kubernetes, folder: Path) -> str:
-    """Run `moorage crds | kubectl apply -f -`, and return a token for the operator's ServiceAccount."""
-    kubectl = Kubectl(api.kubeconfig, folder, "moorage-system", programs()[-1])
-    crds = [sys.executable, "-m", "moorage.cli", "crds"]
-    kubectl("apply", "-f", "-", given=subprocess.run(crds, check=True, capture_output=True, text=True).stdout)
-    kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=60s")
-    for configuration in ("validatingwebhookconfiguration", "mutatingwebhookconfiguration"):
-        kubectl("delete", configuration, "--all")  # no webhooks are served here
-    return kubectl("create", "token", "moorage", "--duration=1h").strip()
-
-
-@contextmanager
-def operator(api: Kubernetes, folder: Path) -> Iterator[Operator]:
-    """One replica, without webhooks."""
-    token = _install(api, folder)
-    assert json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["sub"].endswith(":moorage-system:moorage")
-    kubeconfig = write_kubeconfig(folder / "run.kubeconfig", api.url, token)
-    argv = [
-        sys.executable,
-        "-m",
-        "moorage.cli",
-        "run",
-        "--no-webhooks",
-        "--no-leader-elect",
-        "--kubeconfig",
-        str(kubeconfig),
-    ]
-    binds = ["--metrics-bind", f"127.0.0.1:{free_port()}", "--health-bind", f"127.0.0.1:{free_port()}"]
-    started = Operator(Command("run", [*argv, *binds], folder))
-    started.start()
-    try:
-        yield started
-    finally:
-        if started.process is not None:
-            started.process.stop()
 
 
 @pytest.fixture(scope="module")

@@ -43,6 +43,7 @@ def validate(review: Review) -> Verdict:
     cinder = KIND.parse({**review.object, "status": None})
     found = [finding for rule in RULES for finding in rule(cinder)]
     found += extra_config.check(cinder, review.old)
+    found += KIND.structural.duplicates({"spec": review.object["spec"]})
     if review.old is None:
         return to_verdict([*_check_name(cinder.metadata.name), *found])
     return to_verdict([*found, *_check_upgrade(cinder, review.old), *edit_warnings(cinder, review.object, review.old)])

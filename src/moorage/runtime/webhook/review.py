@@ -21,6 +21,7 @@ from moorage.core.meta import JsonObject, ResourceType
 from moorage.runtime.diff import json_patch
 from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError
+from moorage.schema.nulls import with_emptied_blocks
 from moorage.schema.review import Admission, BlockedHostWarning, Review, Verdict
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
@@ -133,7 +134,8 @@ def mutate(request: JsonObject, admission: Admission) -> JsonObject:
     if _is_exempt(request):
         return {"allowed": True}
     before = request["object"]
-    after = admission.complete(wire.loads(wire.dumps(before)), request.get("oldObject"))
+    old = request.get("oldObject")
+    after = admission.complete(with_emptied_blocks(admission.kind.structural.root, before, old), old)
     operations = list(json_patch(before, after))
     if not operations:
         return {"allowed": True}

@@ -10,6 +10,7 @@ from typing import Any, Final, get_args, get_origin
 from pydantic.fields import FieldInfo
 
 from moorage.core.conditions import NOT_OBSERVED
+from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
 from moorage.schema.model import Marks, Model, Resource
 
@@ -53,6 +54,32 @@ def resource_schema(model: type[Resource]) -> JsonObject:
         if wire_name == "status":
             _default_to_not_observed(properties[wire_name])
     return _object(model, properties, required)
+
+
+def published_schema(schema: JsonObject) -> JsonObject:
+    """Return a resource's schema for its CRD, in which server-side apply replaces lists and free-form blocks whole.
+
+    When it removes the last item of a set or a keyed list, it removes the list too, so `[]` would be stored as unset.
+    In a free-form block it turns a nested `{}` into null, which deletes a field in a template.
+
+    Admission refuses duplicates in these lists instead. A CEL rule would exceed its cost limit on a long, valid list.
+    """
+    published = copied(schema)
+    _mark_atomic(published["properties"].get("spec", {}))
+    return published
+
+
+def _mark_atomic(schema: JsonObject) -> None:
+    if schema.get("x-kubernetes-list-type") in ("set", "map"):
+        schema["x-kubernetes-list-type"] = "atomic"
+        schema.pop("x-kubernetes-list-map-keys", None)
+
+    if schema.get("type") == "object" and schema.get("x-kubernetes-preserve-unknown-fields"):
+        schema.setdefault("x-kubernetes-map-type", "atomic")
+
+    for child in (*schema.get("properties", {}).values(), schema.get("additionalProperties")):
+        if child:
+            _mark_atomic(child)
 
 
 def _default_to_not_observed(status: JsonObject) -> None:
