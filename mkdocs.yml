@@ -136,6 +136,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/reserved-options.md
           - reference/pods.md
           - reference/other-operators.md
+          - reference/database-servers.md
           - reference/manifests.md
       - Systems:
           - reference/keystone-operations.md

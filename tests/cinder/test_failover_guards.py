@@ -38,6 +38,16 @@ def test_a_rolled_back_transaction_is_repeated_with_its_values():
     assert interrupted("quota_reserve", times=3)(CONTEXT, {"size": 1}) == {"size": 1}
 
 
+@pytest.mark.parametrize(
+    ("arguments", "is_lost"), [((1290, "read-only"), True), ((1062, "duplicate"), False), ((), False)]
+)
+def test_only_a_read_only_server_counts_as_a_lost_connection(arguments, is_lost):
+    context = SimpleNamespace(original_exception=OSError(*arguments), is_disconnect=False)
+    database_guards.mark_read_only_as_lost(context)
+
+    assert context.is_disconnect == is_lost
+
+
 def test_a_lasting_outage_raises():
     with pytest.raises(ConnectionError):
         interrupted("volume_get", times=database_guards.ATTEMPTS)(CONTEXT, {})

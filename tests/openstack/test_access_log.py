@@ -16,6 +16,7 @@ from moorage.keystone.types.service import PROFILE as KEYSTONE
 from moorage.openstack import uwsgi
 from moorage.openstack.types import Deployment, Uwsgi
 
+WRITE_CHECK_PATH = f"{KEYSTONE.write_check_path}0a1b"
 LONG_RECORD = 50_000
 APPLICATION = f"""
 import os
@@ -29,7 +30,9 @@ def application(environ, respond):
 
 @pytest.mark.e2e
 @pytest.mark.parametrize(
-    ("profile", "checks"), [(KEYSTONE, [("GET", HEALTH_CHECK_PATH, 404)]), (CINDER, [])], ids=["keystone", "cinder"]
+    ("profile", "checks"),
+    [(KEYSTONE, [("GET", HEALTH_CHECK_PATH, 404), ("DELETE", WRITE_CHECK_PATH, 404)]), (CINDER, [])],
+    ids=["keystone", "cinder"],
 )
 async def test_log_is_complete_except_for_successful_probes(profile, checks, tmp_path):
     (tmp_path / "stub.py").write_text(APPLICATION)
@@ -39,6 +42,8 @@ async def test_log_is_complete_except_for_successful_probes(profile, checks, tmp
     logged = [
         ("GET", health, 404),
         ("GET", HEALTH_CHECK_PATH, 500),
+        ("DELETE", WRITE_CHECK_PATH, 204),
+        ("DELETE", "/v3/system/groups/staff/roles/0a1b", 404),
         ("POST", health, 200),
         ("GET", f"{health}?a", 200),
         ("GET", f"{health}/users", 200),

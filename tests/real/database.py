@@ -62,8 +62,11 @@ class Database(ABC):
 
     def start(self) -> None:
         """Start the server and wait until it owns the port and responds to a query."""
-        self.process = Command(self.engine, self._argv(), self.folder, stop_signal=self.stop_signal).start()
+        self.process = self._launch(Command(self.engine, self._argv(), self.folder, stop_signal=self.stop_signal))
         self.process.wait_until(self._responds, limit=60)
+
+    def _launch(self, command: Command) -> Process:
+        return command.start()
 
     def _responds(self) -> bool:
         if self.process is None or not holds(self.process.pid, self.port):

@@ -1,4 +1,4 @@
-"""A private MariaDB (Debian's mariadb-server) with an empty database and an account for Keystone."""
+"""A private MariaDB with default settings, an empty database and an account for Keystone."""
 
 from __future__ import annotations
 
@@ -12,12 +12,16 @@ from typing import ClassVar
 from tests.real.certificates import Authority
 from tests.real.database import NAME, USER, Database, run_client
 from tests.real.ports import free_port
+from tests.real.process import Command, Process
 from tests.real.unprivileged import as_user, program
+
+from moorage.demo.servers.suite import Suite
 
 SERVER, INSTALL, CLIENT = (
     Path(path) for path in ("/usr/sbin/mariadbd", "/usr/bin/mariadb-install-db", "/usr/bin/mariadb")
 )
 PACKAGE = "mariadb-server"
+RELEASE_11_8 = Suite("trixie", ("mariadb-client-core", "mariadb-server-core"))
 
 
 @dataclass
@@ -26,8 +30,11 @@ class MariaDb(Database):
 
     engine: ClassVar[str] = "MySQL"
     authority: Authority | None = None
-    """Offer TLS with a certificate of this CA for 127.0.0.1, and trust its client certificates."""
+    """Offer TLS with a certificate of this CA for `names`, and trust its client certificates."""
     host: str = "127.0.0.1"
+    names: tuple[str, ...] = ("127.0.0.1",)
+    suite: Suite | None = None
+    """Run the server of this Debian suite instead of the host's."""
 
     @property
     def socket(self) -> Path:
@@ -42,18 +49,23 @@ class MariaDb(Database):
         argv = [program(INSTALL, PACKAGE), "--no-defaults", f"--datadir={self.data}", "--skip-test-db"]
         argv += ["--auth-root-authentication-method=normal", f"--tmpdir={self.temporary}"]
         self.temporary.mkdir(parents=True, exist_ok=True)
-        subprocess.run(as_user("mysql", argv), check=True, stdout=subprocess.DEVNULL)
+        command = self.suite.argv(*argv) if self.suite else as_user("mysql", argv)
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
 
     def _argv(self) -> list[str]:
         argv = [program(SERVER, PACKAGE), "--no-defaults", f"--datadir={self.data}", f"--socket={self.socket}"]
         argv += [f"--port={self.port}", f"--bind-address={self.host}", f"--pid-file={self.folder / 'pid'}"]
-        argv += ["--skip-name-resolve", "--innodb-buffer-pool-size=32M", "--innodb-flush-log-at-trx-commit=2"]
-        argv += [f"--tmpdir={self.temporary}"]
+        argv += ["--innodb-buffer-pool-size=32M", f"--tmpdir={self.temporary}"]
+        if not self.host.startswith("127."):
+            argv += ["--skip-name-resolve"]  # no DNS server knows the addresses of a test cluster's pods
         if self.authority is not None:
-            certificate, key = self.authority.issue(self.folder, "server", ("127.0.0.1",))
+            certificate, key = self.authority.issue(self.folder, "server", self.names)
             (self.folder / "ca.crt").write_bytes(self.authority.pem)
             argv += [f"--ssl-ca={self.folder / 'ca.crt'}", f"--ssl-cert={certificate}", f"--ssl-key={key}"]
-        return as_user("mysql", argv)
+        return [*argv, "--user=root"] if self.suite else as_user("mysql", argv)
+
+    def _launch(self, command: Command) -> Process:
+        return self.suite.start(command) if self.suite else command.start()
 
     def _setup_statements(self) -> Sequence[str]:
         return (
@@ -78,9 +90,11 @@ class MariaDb(Database):
 
 
 @contextmanager
-def mariadb(folder: Path, authority: Authority | None = None, host: str = "127.0.0.1") -> Iterator[MariaDb]:
+def mariadb(
+    folder: Path, authority: Authority | None = None, host: str = "127.0.0.1", suite: Suite | None = None
+) -> Iterator[MariaDb]:
     """Serve an empty database; raises ServerMissing with the package that is needed."""
-    served = MariaDb(folder, free_port(), authority=authority, host=host)
+    served = MariaDb(folder, free_port(), authority=authority, host=host, suite=suite)
     try:
         served.create()
         yield served

@@ -75,6 +75,13 @@ async def test_result_is_reused_until_it_is_due_or_the_inputs_change(server):
     assert server.runs == 3
 
 
+async def test_a_probe_can_shorten_its_interval(server):
+    for _ in range(3):
+        await server.check(10, interval=10)
+
+    assert server.runs == 3
+
+
 async def test_one_lost_packet_changes_nothing(server):
     server.responses = [SILENT, PASSED, SILENT, PASSED, SILENT]
 

@@ -10,6 +10,7 @@ ForeignObject: An object that Moorage needs to create already exists, and belong
 WriteRefused: The API server refused a write, for example because of a quota, a policy or RBAC. Follow its response in the message.
 CRDOutdated: The installed CRD is older than the operator. Apply this release's `deploy/crds`.
 NotWorking: The resource is configured, but its health is Failing or is still being checked. Read `status.health`.
+DatabaseWritable: The database accepted a write.
 ChecksPass: Every health check passed.
 NotChecked: No health check can run in the resource's current state. Read its conditions.
 ProbePending: A check has no result yet. Wait for it.

@@ -26,6 +26,8 @@ class ServiceProfile:
         worker_mib: the measured memory of each uWSGI worker after light use.
         preload_mib: what the master needs in addition when it preloads for several workers.
         database_check_path: a path whose 404 shows the operator that the database works.
+        write_check_path: the same for writes. The operator sends DELETE, with an ID after this prefix.
+        oldest_table: a table of the service's first schema, whose `id` column is text.
     """
 
     name: str
@@ -40,6 +42,8 @@ class ServiceProfile:
     worker_mib: int = 0
     preload_mib: int = 0
     database_check_path: str = ""
+    write_check_path: str = ""
+    oldest_table: str = ""
 
     @property
     def config_dir(self) -> str:

@@ -71,8 +71,11 @@ def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket:
 def _successful_probe(profile: ServiceProfile) -> str:
     """Match the whole access line. No header counts, because a client could send it to hide any request."""
     expected = {profile.health_path: 200, profile.database_check_path: 404}
-    probes = "|".join(rf'{re.escape(path)} HTTP/1\.[01]" {status}' for path, status in expected.items() if path)
-    return rf'^\S+ \[[^]]+\] "GET (?:{probes}) \d+ \d+ms$'
+    probes = [rf'GET {re.escape(path)} HTTP/1\.[01]" {status}' for path, status in expected.items() if path]
+    if profile.write_check_path:
+        probes.append(rf'DELETE {re.escape(profile.write_check_path)}\w+ HTTP/1\.[01]" 404')
+
+    return rf'^\S+ \[[^]]+\] "(?:{"|".join(probes)}) \d+ \d+ms$'
 
 
 def memory_mib(profile: ServiceProfile, processes: int) -> int:

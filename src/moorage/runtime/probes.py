@@ -7,6 +7,7 @@ so a steady probe costs no reconcile.
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable, Container
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -58,6 +59,7 @@ class Probe:
         lifetime: the seconds for which a result is reused, given the number of consecutive failures. Such a probe runs
             only on demand, for a reconcile that acts on a fresh result.
         timeout: None if `run` has its own time limits.
+        interval: the most seconds between two runs, for a fault that is over sooner than the usual interval.
     """
 
     name: str
@@ -68,6 +70,7 @@ class Probe:
     also_enqueues: tuple[Subject, ...] = ()
     lifetime: Callable[[Check, int], float] | None = None
     timeout: float | None = _TIMEOUT
+    interval: float = math.inf
 
     @property
     def is_on_demand(self) -> bool:
@@ -219,7 +222,8 @@ class Prober:
         if entry.probe.lifetime is not None:
             return entry.probe.lifetime(found, entry.failures)
 
-        usual = min(self.interval, entry.failures**2) if entry.failures else self.interval
+        interval = min(self.interval, entry.probe.interval)
+        usual = min(interval, entry.failures**2) if entry.failures else interval
         return max(usual, found.retry_after or 0.0)
 
 

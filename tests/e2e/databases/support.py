@@ -103,6 +103,22 @@ async def continuous_logins(clients: dict[str, Callable[[], Awaitable[Login]]]) 
         await asyncio.gather(*tasks)
 
 
+async def simultaneous_logins(cloud: Cloud, database: Database) -> Counter[int]:
+    """Log in 200 times as one user, eight at a time, and count the statuses.
+
+    Keystone updates the user's row at the first login of a day, and after a wrong password. Each round has both.
+    """
+    statuses: Counter[int] = Counter()
+    for _ in range(25):
+        await asyncio.to_thread(database.sql, f"UPDATE {NAME}.user SET last_active_at = '2020-01-01'")
+        statuses[(await cloud.login("admin", "wrong", domain="Default")).status] += 1
+
+        logins = await asyncio.gather(*(cloud.project_admin_login() for _ in range(8)))
+        statuses.update(login.status for login in logins)
+
+    return statuses
+
+
 async def rollout(cloud: Cloud, since: int) -> None:
     """Wait until a rollout later than revision `since` has begun, and Keystone is Ready again."""
     mark = "deployment.kubernetes.io/revision"

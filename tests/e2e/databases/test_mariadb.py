@@ -12,10 +12,17 @@ import ldap3
 import pytest
 from tests.e2e import example
 from tests.e2e.cloud import BACKEND, KEYSTONE, Cloud, condition, holds
-from tests.e2e.databases.support import DB_SECRET, continuous_logins, login_clients, on_server, rollout
+from tests.e2e.databases.support import (
+    DB_SECRET,
+    continuous_logins,
+    login_clients,
+    on_server,
+    rollout,
+    simultaneous_logins,
+)
 from tests.e2e.one_machine.machine import Machine
 from tests.real.certificates import Authority
-from tests.real.mariadb import MariaDb, mariadb
+from tests.real.mariadb import RELEASE_11_8, MariaDb, mariadb
 
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
@@ -26,8 +33,8 @@ API = "app.kubernetes.io/component=api"
 
 @pytest.fixture(scope="module")
 def database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MariaDb]:
-    """MariaDB with an empty database."""
-    with mariadb(tmp_path_factory.mktemp("mariadb"), Authority()) as served:
+    """MariaDB 11.8 with default settings and an empty database."""
+    with mariadb(tmp_path_factory.mktemp("mariadb"), Authority(), suite=RELEASE_11_8) as served:
         yield served
 
 
@@ -62,6 +69,11 @@ async def test_directory_users_log_in_at_both_replicas(env: Cloud) -> None:
             logins += 4
     results.assert_no_failures()
     assert (await env.login("leela", "fry")).status == 401
+
+
+async def test_simultaneous_logins_succeed(env: Cloud, database: MariaDb) -> None:
+    assert database.sql("SELECT @@innodb_snapshot_isolation").strip() == "1"
+    assert await simultaneous_logins(env, database) == {201: 200, 401: 25}
 
 
 async def _each_served_a_login(env: Cloud) -> bool:

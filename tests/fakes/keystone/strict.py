@@ -20,6 +20,8 @@ from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 from tests.fakes.keystone.federation import Federated, error
 
+from moorage.keystone.types.service import PROFILE
+
 ADMIN_PROJECT = "b8fbe4a71562406ab597d00d3dab5d97"
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
@@ -114,7 +116,11 @@ class StubKeystone:
 
     def writes(self) -> list[tuple[str, str, Any]]:
         """Requests that change something, in order."""
-        return [item for item in self.requests if item[0] != "GET" and not item[1].endswith("/auth/tokens")]
+        return [
+            (method, path, body)
+            for method, path, body in self.requests
+            if method != "GET" and not path.endswith("/auth/tokens") and not path.startswith(PROFILE.write_check_path)
+        ]
 
     # --- the API
 
@@ -146,7 +152,7 @@ class StubKeystone:
         end = (datetime.now(UTC) + self.lifetime).strftime("%Y-%m-%dT%H:%M:%S.000000Z")
         body = {"token": {"expires_at": end, "methods": ["password"], "project": {"id": ADMIN_PROJECT}}}
         body["token"]["user"] = {"id": "administrator"}
-        body["token"]["roles"] = [{"name": name} for name in self.roles]
+        body["token"]["roles"] = [{"id": name, "name": name} for name in self.roles]
         return web.json_response(body, status=201, headers={"X-Subject-Token": token})
 
     async def _revoke(self, request: web.Request) -> web.Response:

@@ -1,4 +1,4 @@
-"""Repeat a transaction that a database failover interrupts.
+"""Follow a database failover or switchover, and repeat the transaction that it interrupts.
 
 A service acknowledges a message before it handles it, so one failed query would leave a volume in `creating` forever.
 """
@@ -19,6 +19,8 @@ if TYPE_CHECKING or __package__:
 else:
     from patching import find
 
+READ_ONLY = 1290
+"""The error with which a read-only server refuses a write."""
 ATTEMPTS = 20
 PAUSE = 1
 IDEMPOTENT = (
@@ -27,6 +29,18 @@ IDEMPOTENT = (
 )  # fmt: skip
 """Only these are repeated after a COMMIT, which may have taken effect although its response was lost."""
 _thread = threading.local()
+
+
+def mark_read_only_as_lost(context: Any) -> None:
+    """Handle an error of SQLAlchemy. A lost connection makes it replace the whole pool."""
+    if context.original_exception.args[:1] == (READ_ONLY,):
+        context.is_disconnect = True
+
+
+def leave_read_only_servers() -> None:
+    """Reconnect when the server refuses a write. After a switchover, the old primary keeps its connections open."""
+    sqlalchemy = import_module("sqlalchemy")
+    sqlalchemy.event.listen(sqlalchemy.engine.Engine, "handle_error", mark_read_only_as_lost)
 
 
 def _commits() -> int:

@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 if TYPE_CHECKING or __package__:
+    from .database_guards import READ_ONLY
     from .faults import TIMEOUT, Facts, Fault
 else:
+    from database_guards import READ_ONLY
     from faults import TIMEOUT, Facts, Fault
 
 
@@ -37,13 +39,15 @@ def open_cursor() -> Iterator[Any]:
         ):
             yield cursor
     except pymysql.Error as error:
-        message = f"the database at {url.hostname}:{url.port} cannot be read (error {error.args[0]})"
+        problem = "is read-only" if error.args[0] == READ_ONLY else "cannot be read"
+        message = f"the database at {url.hostname}:{url.port} {problem} (error {error.args[0]})"
         raise Fault("DatabaseUnavailable", message) from None
 
 
 def check_registry(host: str, binary: str = "cinder-volume") -> Facts:
-    """Read the service's heartbeat and its number of volumes from Cinder's database."""
+    """Read the service's heartbeat and its number of volumes from Cinder's database, which must accept writes."""
     with open_cursor() as cursor:
+        cursor.execute("DELETE FROM services WHERE FALSE")  # matches no row, but a read-only server refuses it
         cursor.execute(
             "SELECT report_count, updated_at FROM services WHERE host = %s AND `binary` = %s AND deleted = 0",
             (host, binary),

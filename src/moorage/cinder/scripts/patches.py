@@ -244,9 +244,16 @@ PATCHES = (
     ),
     Patch(
         "database-failover",
-        "A lost database connection leaves a volume in `creating`",
-        "A transaction is tried 20 times. After an interrupted commit, only idempotent updates are repeated",
-        {service: [database_guards.repeat_transactions] for service in ("scheduler", "volume", "backup")},
+        "A lost database connection, or one to a primary that has become read-only, leaves a volume in `creating`",
+        "A service reconnects when a write is refused. Except in the API, a transaction is tried 20 times. After an"
+        " interrupted commit, only idempotent updates are repeated",
+        {
+            "api": [database_guards.leave_read_only_servers],
+            **{
+                service: [database_guards.leave_read_only_servers, database_guards.repeat_transactions]
+                for service in ("scheduler", "volume", "backup")
+            },
+        },
     ),
     Patch(
         "first-reports",

@@ -11,6 +11,7 @@ from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.openstack import oslo
+from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters
 from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
@@ -40,6 +41,7 @@ def config_files(
         sections[section] = {**options, **sections.get(section, {})}
     for section, options in (spec.extra_config or {}).items():
         sections[section] = {**sections.get(section, {}), **allowed(options)}
+    sections["database"]["connection_parameters"] = connection_parameters(PROFILE, spec.extra_config or {})
 
     try:
         found = {"cinder.conf": render_ini(sections)}
@@ -136,7 +138,10 @@ def _defaults(spec: CinderSpec, queue_type: QueueType) -> Sections:
     login = {"auth_type": "password", "auth_section": "service_user"}
     if spec.region:
         login["region_name"] = spec.region
-    sections = {queues.SECTION: {**queues.options(queue_type), "heartbeat_timeout_threshold": _HEARTBEAT_SECONDS}}
+    sections = {
+        queues.SECTION: {**queues.options(queue_type), "heartbeat_timeout_threshold": _HEARTBEAT_SECONDS},
+        "database": {"connection_recycle_time": str(RECYCLE_SECONDS)},
+    }
     for name, options in (("nova", {**login, "interface": "internal"}), ("glance", login)):
         if not extra.get(name, {}).keys() & {"auth_type", "auth_plugin", "auth_section"}:
             sections[name] = options

@@ -54,6 +54,7 @@ PROFILE: Final = ServiceProfile(
     major_of_2023_1=22,
     base_mib=5,
     worker_mib=120,
+    oldest_table="volumes",
 )
 MAX_VOLUME_SERVICES: Final = 1000
 """Limit on `status.volumeServices`, which keeps the status small enough to store."""

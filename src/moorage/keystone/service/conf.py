@@ -10,6 +10,7 @@ from typing import Final
 from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.service import PROFILE, Keystone
+from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters, is_mysql
 from moorage.openstack.options import Sections, allowed, ignored_options, unreadable_message
 from moorage.openstack.oslo import (
     LOGGING_FILE,
@@ -152,6 +153,8 @@ def sections(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str
     for section, keys in (spec.extra_config or {}).items():
         merged.setdefault(section, {}).update(allowed(keys))
 
+    if is_mysql(spec.database):
+        merged["database"]["connection_parameters"] = connection_parameters(PROFILE, declared_options(keystone))
     if spec.policy_overrides is not None:
         merged["oslo_policy"]["policy_file"] = CONFIG_DIR + POLICY_FILE
     if spec.federation is not None and spec.federation.trusted_dashboards:
@@ -164,6 +167,7 @@ def sections(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str
 def owned(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str]]:
     """Return the operator's settings. extraConfig may override them, which is reported."""
     spec = keystone.spec
+    recycle_seconds = RECYCLE_SECONDS if is_mysql(spec.database) else 600
     return {
         "DEFAULT": {
             "keystone_user": "",
@@ -181,7 +185,7 @@ def owned(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str]]:
         "oslo_middleware": {"enable_proxy_headers_parsing": "true"},
         "oslo_policy": {"enforce_scope": "true", "enforce_new_defaults": "true"},
         "identity": {"default_domain_id": "default", **(_DOMAIN_OPTIONS if facts.domains else {})},
-        "database": {"max_retries": "-1", "connection_recycle_time": "600", "connection": NO_DATABASE},
+        "database": {"max_retries": "-1", "connection_recycle_time": str(recycle_seconds), "connection": NO_DATABASE},
         **(_federation(keystone, facts.federation, facts.running) if facts.federation else {}),
     }
 

@@ -59,6 +59,8 @@ PROFILE: Final = ServiceProfile(
     worker_mib=65,
     preload_mib=50,
     database_check_path="/v3/OS-FEDERATION/identity_providers/moorage-health-check/protocols/mapped/auth",
+    write_check_path="/v3/system/groups/moorage-health-check/roles/",
+    oldest_table="project",
 )
 PUBLIC_ENDPOINT_READY: Final = "PublicEndpointReady"
 """This condition exists only while it is False."""

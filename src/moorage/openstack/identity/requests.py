@@ -77,6 +77,9 @@ class Caller:
         """Return the names of the token's roles, logging in if necessary."""
         return (await self._token()).roles
 
+    async def own_role_ids(self) -> tuple[str, ...]:
+        return (await self._token()).role_ids
+
     async def own_holder(self) -> JsonObject:
         return (await self._token()).holder
 
@@ -213,6 +216,7 @@ class Caller:
             _owner_ids(token),
             tuple(str(role.get("name")) for role in _items(token, "roles")),
             {name: token[name] for name in ("user", "project", "domain", "system") if name in token},
+            tuple(str(role.get("id")) for role in _items(token, "roles")),
         )
 
     def _credentials(self) -> JsonObject:

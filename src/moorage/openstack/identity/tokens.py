@@ -55,6 +55,7 @@ class Token:
     roles: tuple[str, ...] = ()
     holder: JsonObject = field(default_factory=dict, compare=False)
     """The user and the scope, as in the login's response."""
+    role_ids: tuple[str, ...] = ()
 
 
 @dataclass

@@ -146,7 +146,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c032a837
+          name: keystone-config-cf484def
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -294,8 +294,8 @@ spec:
         - --log-master-bufsize
         - '262144'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
-          404) \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "(?:GET /v3 HTTP/1\.[01]" 200|GET /v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth
+          HTTP/1\.[01]" 404|DELETE /v3/system/groups/moorage\-health\-check/roles/\w+ HTTP/1\.[01]" 404) \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
@@ -522,7 +522,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c032a837
+          name: keystone-config-cf484def
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -670,8 +670,8 @@ spec:
         - --log-master-bufsize
         - '262144'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
-          404) \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "(?:GET /v3 HTTP/1\.[01]" 200|GET /v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth
+          HTTP/1\.[01]" 404|DELETE /v3/system/groups/moorage\-health\-check/roles/\w+ HTTP/1\.[01]" 404) \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
@@ -876,7 +876,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-c032a837
+  name: keystone-config-cf484def
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -972,7 +972,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 2335d25003ea29da
-    moorage.internal/template-hash: a3c058ea555695be
+    moorage.internal/template-hash: 8ad5b772be24889d
 spec:
   backoffLimit: 4
   template:
@@ -994,7 +994,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c032a837
+          name: keystone-config-cf484def
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -1097,7 +1097,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: c58283c0dec2a5bd
-    moorage.internal/template-hash: c58bf56cd87de65c
+    moorage.internal/template-hash: 1155643540b8c53d
 spec:
   backoffLimit: 4
   template:
@@ -1119,7 +1119,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-c032a837
+          name: keystone-config-cf484def
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -1307,7 +1307,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-c032a837
+              name: keystone-config-cf484def
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

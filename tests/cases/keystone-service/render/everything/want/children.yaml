@@ -115,7 +115,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-87b1fe55
+          name: keystone-config-1b941738
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -219,8 +219,8 @@ spec:
         - --log-master-bufsize
         - '262144'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
-          404) \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "(?:GET /v3 HTTP/1\.[01]" 200|GET /v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth
+          HTTP/1\.[01]" 404|DELETE /v3/system/groups/moorage\-health\-check/roles/\w+ HTTP/1\.[01]" 404) \d+ \d+ms$
         - --harakiri
         - '30'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
@@ -334,7 +334,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-87b1fe55
+  name: keystone-config-1b941738
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -375,7 +375,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 9eac805dbf92f945
+    moorage.internal/template-hash: db794bcc2b926b2e
 spec:
   backoffLimit: 4
   template:
@@ -398,7 +398,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-87b1fe55
+          name: keystone-config-1b941738
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -505,7 +505,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: b0c7fef13da36fb9
+    moorage.internal/template-hash: '9750675008394648'
 spec:
   backoffLimit: 4
   template:
@@ -528,7 +528,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-87b1fe55
+          name: keystone-config-1b941738
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -672,7 +672,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-87b1fe55
+              name: keystone-config-1b941738
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

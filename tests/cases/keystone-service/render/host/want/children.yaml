@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-852e32f7
+          name: keystone-config-7a3e1c04
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -225,8 +225,8 @@ spec:
         - --log-master-bufsize
         - '262144'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
-          404) \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "(?:GET /v3 HTTP/1\.[01]" 200|GET /v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth
+          HTTP/1\.[01]" 404|DELETE /v3/system/groups/moorage\-health\-check/roles/\w+ HTTP/1\.[01]" 404) \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
@@ -344,7 +344,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-852e32f7
+  name: keystone-config-7a3e1c04
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -383,7 +383,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: d94d2707094b887f
+    moorage.internal/template-hash: c704487b6120048a
 spec:
   backoffLimit: 4
   template:
@@ -405,7 +405,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-852e32f7
+          name: keystone-config-7a3e1c04
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -520,7 +520,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
-    moorage.internal/template-hash: 8af6c4f01eb89021
+    moorage.internal/template-hash: 56ed00db0329d0c6
 spec:
   backoffLimit: 4
   template:
@@ -542,7 +542,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-852e32f7
+          name: keystone-config-7a3e1c04
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -693,7 +693,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-852e32f7
+              name: keystone-config-7a3e1c04
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-a760de6e
+          name: keystone-config-469f7789
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -232,8 +232,8 @@ spec:
         - --log-master-bufsize
         - '262144'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
-          404) \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "(?:GET /v3 HTTP/1\.[01]" 200|GET /v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth
+          HTTP/1\.[01]" 404|DELETE /v3/system/groups/moorage\-health\-check/roles/\w+ HTTP/1\.[01]" 404) \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
@@ -351,7 +351,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-a760de6e
+  name: keystone-config-469f7789
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -413,7 +413,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 4ca1d48e7a7e4ce0
+    moorage.internal/template-hash: bfa8c42ef8aa264f
 spec:
   backoffLimit: 4
   template:
@@ -435,7 +435,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-a760de6e
+          name: keystone-config-469f7789
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -550,7 +550,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
-    moorage.internal/template-hash: 39540d87d785f5a1
+    moorage.internal/template-hash: 246a19e668b79714
 spec:
   backoffLimit: 4
   template:
@@ -572,7 +572,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-a760de6e
+          name: keystone-config-469f7789
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -780,7 +780,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-a760de6e
+              name: keystone-config-469f7789
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

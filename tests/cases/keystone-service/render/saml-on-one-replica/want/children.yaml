@@ -266,8 +266,8 @@ spec:
         - --log-master-bufsize
         - '262144'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
-          404) \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "(?:GET /v3 HTTP/1\.[01]" 200|GET /v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth
+          HTTP/1\.[01]" 404|DELETE /v3/system/groups/moorage\-health\-check/roles/\w+ HTTP/1\.[01]" 404) \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
