@@ -104,6 +104,7 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 acceptance: .venv/.ready  ## run the slow suites, and the tests on other releases (needs root; not in CI)
 	@$(APT) $(TEST_SERVERS) python3-venv uidmap haproxy iproute2 $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV) $(LEMONLDAP)
 	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud cinder-csi opentofu tofu-provider
+	@$(PY) tools/conformance.py neighbours cert-manager-crds flux flux-crds
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 	@$(if $(TESTS),,$(PY) -m pytest tests/installed)

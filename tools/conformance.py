@@ -165,10 +165,14 @@ def _reference(version: str) -> GoModule:
     return GoModule("kubernetes", version, programs, ldflags=flags)
 
 
-def _own_program(name: str) -> GoModule:
-    """A program whose source is in `tools/<name>`. Its version is a digest, so that an edit rebuilds it."""
-    sources = b"".join((TOOLS / name / file).read_bytes() for file in ("go.mod", "main.go"))
-    return GoModule(name, hashlib.sha256(sources).hexdigest()[:12], {name: "."})
+def _own_programs(name: str, gcflags: str = "") -> GoModule:
+    """The programs whose source is in `tools/<name>`. Their version is a digest, so that an edit rebuilds them."""
+    folder = TOOLS / name
+    mains = sorted(folder.rglob("main.go"))
+    sources = b"".join(file.read_bytes() for file in (folder / "go.mod", *mains))
+
+    programs = {main.parent.name: f"./{main.parent.relative_to(folder)}" for main in mains}
+    return GoModule(name, hashlib.sha256(sources).hexdigest()[:12], programs, gcflags)
 
 
 SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
@@ -190,7 +194,11 @@ SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
     "cinder-csi": GoModule("cinder-csi", "1.36.0", CLOUD_PROVIDER, UNOPTIMIZED),
-    "gophercloud": _own_program("gophercloud-client"),
+    "gophercloud": _own_programs("gophercloud-client"),
+    "neighbours": _own_programs("neighbours", UNOPTIMIZED),
+    "cert-manager-crds": GoManifests("cert-manager", "1.21.3", "github.com/cert-manager/cert-manager", "deploy/crds"),
+    "flux": CondaPackages("flux", "2.8.8", ("flux=2.8.8",)),
+    "flux-crds": GoManifests("flux", "1.9.6", "github.com/fluxcd/kustomize-controller", "config/crd/bases"),
     "opentofu": CondaPackages("opentofu", "1.11.5", ("opentofu=1.11.5",)),
     "gateway-api": GoManifests("gateway-api", "1.6.1", "sigs.k8s.io/gateway-api", "config/crd/standard"),
     "gitops": CondaPackages("gitops", "3.4.3", ("argocd-cli=3.4.3", "redis-server", "traefik=3.7")),
@@ -208,6 +216,10 @@ ON_REQUEST = (
     "python",
     "gitops",
     "gateway-api",
+    "neighbours",
+    "cert-manager-crds",
+    "flux",
+    "flux-crds",
 )
 
 

@@ -104,6 +104,14 @@ class Session(Cloud):
             for pod in pods
         ]
 
+    async def pod_restarts(self):
+        """The restart counts of every Deployment's pods, by UID."""
+        pods = (await self.client.list(resources.PODS, self.namespace, labels="pod-template-hash")).items
+        return {
+            pod["metadata"]["uid"]: [item["restartCount"] for item in pod["status"]["containerStatuses"]]
+            for pod in pods
+        }
+
     async def rollouts(self, deployment):
         live = await self.client.get(resources.DEPLOYMENTS, self.key(deployment))
         return int(live["metadata"]["annotations"]["deployment.kubernetes.io/revision"])

@@ -236,6 +236,17 @@ def _install(kubectl: Kubectl) -> None:
 
 
 @contextmanager
+def running_node(api: Kubernetes, folder: Path, images: Sequence[str] = ()) -> Iterator[None]:
+    """Run Moorage's node as the kubelet."""
+    node = [sys.executable, "-m", "tests.e2e.kubernetes.node", str(api.kubeconfig), str(folder / "node-data"), *images]
+    path = os.pathsep.join(filter(None, (str(ROOT), os.environ.get("PYTHONPATH"))))
+
+    with running(Command("node", ["env", f"PYTHONPATH={path}", *node], folder)) as kubelet:
+        kubelet.stop_limit = 60
+        yield
+
+
+@contextmanager
 def cluster(folder: Path, *arguments: str, images: Sequence[str] = ()) -> Iterator[Cluster]:
     """Start the cluster with two operator replicas and their webhooks.
 
@@ -256,17 +267,7 @@ def cluster(folder: Path, *arguments: str, images: Sequence[str] = ()) -> Iterat
         found = Cluster(api, folder, directory, Kubectl(api.kubeconfig, folder, "openstack", MATCHING))
         found.hosts.write_text(Path("/etc/hosts").read_text())
         _install(replace(found.kubectl, namespace="moorage-system"))
-        node = [
-            sys.executable,
-            "-m",
-            "tests.e2e.kubernetes.node",
-            str(api.kubeconfig),
-            str(folder / "node-data"),
-            *images,
-        ]
-        path = os.pathsep.join(filter(None, (str(ROOT), os.environ.get("PYTHONPATH"))))
-        kubelet = stack.enter_context(running(Command("node", ["env", f"PYTHONPATH={path}", *node], folder)))
-        kubelet.stop_limit = 60
+        stack.enter_context(running_node(api, folder, images))
         ports = [free_port(), free_port()]
         balancer = Balancer(ports)
         balancer.start()

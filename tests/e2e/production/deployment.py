@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import yaml
 from tests.e2e.cinder.deployment import BACKEND, CINDER, EXAMPLES, session
 from tests.e2e.cloud import KEYSTONE, PROBE_AT, holds
-from tests.e2e.example import NO_SCHEDULED_WORK, QUICK
+from tests.e2e.example import NO_SCHEDULED_WORK, QUICK, of_kind
 from tests.e2e.one_machine.machine import Machine, machine
 from tests.real import clusters
 from tests.real.certificates import Authority
@@ -19,8 +19,7 @@ from moorage.core.meta import value_at
 from moorage.demo.servers.ports import children
 from moorage.kube import resources
 
-JUDGED = ((KEYSTONE, "keystone"), (CINDER, "cinder"), (BACKEND, "nfs-a"))
-_OVERCOMMIT = {"max_over_subscription_ratio": "1000"}
+OVERCOMMIT = {"max_over_subscription_ratio": "1000"}
 
 
 @dataclass
@@ -58,8 +57,9 @@ async def first_pod(api, deployment):
     return (await api.client.list(resources.PODS, api.namespace, labels=labels)).items[0]
 
 
-async def verdicts_become(api, wanted):
+async def verdicts_become(api, wanted, backend="nfs-a"):
     """Have every resource checked again, and wait for its verdict."""
+    judged = ((KEYSTONE, "keystone"), (CINDER, "cinder"), (BACKEND, backend))
     note = uuid.uuid4().hex
     patch = {"metadata": {"annotations": {PROBE_AT: note, "moorage.internal/reconcile-at": note}}}
 
@@ -67,23 +67,31 @@ async def verdicts_become(api, wanted):
         is_current = value_at(obj, "status", "lastHandledReconcileAt") == note
         return is_current and value_at(obj, "status", "health", "verdict") == wanted
 
-    for resource, name in JUDGED:
+    for resource, name in judged:
         await api.client.patch(resource, api.key(name), patch)
-    for resource, name in JUDGED:
+    for resource, name in judged:
         await api.until(resource, name, agrees, 260)  # two probe intervals
 
 
-async def _deploy(site, token_cache):
-    files = sorted((EXAMPLES / "production").glob("*.yaml"))
-    text = clusters.with_addresses("---\n".join(file.read_text() for file in files), site.members)
+def example_documents(members):
+    """The example with the members' addresses. Without Galera's members, it lacks their proxy."""
+    has_galera = any(isinstance(member, clusters.Galera) for member in members)
+    files = [
+        file for file in sorted((EXAMPLES / "production").glob("*.yaml")) if has_galera or "haproxy" not in file.name
+    ]
+    text = clusters.with_addresses("---\n".join(file.read_text() for file in files), members)
     assert "example.com" not in text
 
     documents = list(yaml.safe_load_all(text))
-    keystone = next(item for item in documents if item["kind"] == "Keystone")
-    keystone["spec"] |= {**NO_SCHEDULED_WORK, "extraConfig": QUICK["extraConfig"]}
+    of_kind(documents, "Keystone")["spec"] |= {**NO_SCHEDULED_WORK, "extraConfig": QUICK["extraConfig"]}
+    return documents
+
+
+async def _deploy(site, token_cache):
+    documents = example_documents(site.members)
     if token_cache:
-        cinder = next(item for item in documents if item["kind"] == "Cinder")
-        cinder["spec"] |= {"cache": keystone["spec"]["cache"], "extraConfig": {}}
+        cache = of_kind(documents, "Keystone")["spec"]["cache"]
+        of_kind(documents, "Cinder")["spec"] |= {"cache": cache, "extraConfig": {}}
 
     ca_file = site.machine.folder / "ca.crt"
     ca_file.write_bytes(site.authority.pem)
@@ -91,7 +99,7 @@ async def _deploy(site, token_cache):
     async with session(site) as api:
         await api.apply(documents)
         site.machine.run("secret", "create", "servers-ca", "-n", "openstack", "--from-file", f"ca.crt={ca_file}")
-        await api.attach("nfs-a", "nfs", {"server": "localhost", "path": "/a"}, extraOptions=_OVERCOMMIT)
+        await api.attach("nfs-a", "nfs", {"server": "localhost", "path": "/a"}, extraOptions=OVERCOMMIT)
 
         await api.until(CINDER, "cinder", holds("Ready"), 1200)  # includes building the images
         await api.up("nfs-a")

@@ -3,17 +3,21 @@
 import asyncio
 import contextlib
 import time
+import uuid
 from dataclasses import dataclass, field
 
 import aiohttp
 from tests.e2e.cinder.volume_api import volume_api
 
+from moorage.openstack.database_sessions import RECYCLE_SECONDS
+
 LOGIN_INTERVAL = 0.5
 VOLUME_INTERVAL = 3
 REQUEST_TIMEOUT = 60
 RECOVERY_LIMIT = 180
-PROMPT = {"login": 3, "volume": 6}
-"""Seconds within which a login returns and a volume is available, once the services have recovered."""
+PROJECT_INTERVAL = 1
+PROMPT = {"login": 3, "project": 3, "volume": 6}
+"""Seconds within which Keystone responds and a volume is available, once the services have recovered."""
 _ERRORS = (AssertionError, TimeoutError, aiohttp.ClientError)
 
 
@@ -52,6 +56,14 @@ class Load:
         self.token = login.token
         return login
 
+    async def create_project(self, _attempt):
+        url, body = f"{await self.api.url()}/projects", {"project": {"name": uuid.uuid4().hex}}
+        async with (
+            asyncio.timeout(REQUEST_TIMEOUT),
+            aiohttp.request("POST", url, headers={"X-Auth-Token": self.token}, json=body) as response,
+        ):
+            assert response.status == 201, response.status
+
     async def create_volume(self, attempt):
         attempt.volume = (await self.call("POST", "/volumes", {"volume": {"size": 1}}))["volume"]["id"]
 
@@ -78,6 +90,15 @@ class Load:
                 group.create_task(record(Attempt(kind)))
                 await asyncio.sleep(interval)
 
+    async def continues_until(self, moment):
+        """Wait until a volume request that started after this monotonic time has ended."""
+        while not any(item.started > moment and item.ended for item in self.of_kind("volume")):  # noqa: ASYNC110
+            await asyncio.sleep(LOGIN_INTERVAL)
+
+    async def outlasts_connections(self):
+        """Wait until requests can no longer use the database connections that are open now."""
+        await self.continues_until(time.monotonic() + RECYCLE_SECONDS + VOLUME_INTERVAL)
+
     async def recovers(self, event, since, streak=3):
         """Wait until `streak` volumes in a row and the logins between them were prompt. Print the event's cost."""
         while True:
@@ -92,7 +113,9 @@ class Load:
             await asyncio.sleep(LOGIN_INTERVAL)
 
         counts = [
-            f"{sum(bool(item.error) for item in items)} of {len(items)} {kind}s" for kind, items in attempts.items()
+            f"{sum(bool(item.error) for item in items)} of {len(items)} {kind}s"
+            for kind, items in attempts.items()
+            if items
         ]
         errors = {item.error[:120] for item in disturbed if item.error}
         print(f"{time.strftime('%X')} {event}: {' and '.join(counts)} failed; {recovered - since:.0f} s", *errors)
@@ -105,7 +128,8 @@ class Load:
 
 
 @contextlib.asynccontextmanager
-async def running_load(api):
+async def running_load(api, *, writes_to_keystone=False):
+    """A login seldom writes to the database. With `writes_to_keystone`, the user also creates projects."""
     load = Load(api)
     project = (await load.log_in()).body["project"]["id"]
     await load.call("PUT", f"/os-quota-sets/{project}", {"quota_set": {"volumes": -1, "gigabytes": -1}})
@@ -114,6 +138,9 @@ async def running_load(api):
         asyncio.create_task(load.repeat("login", load.log_in, LOGIN_INTERVAL)),
         asyncio.create_task(load.repeat("volume", load.create_volume, VOLUME_INTERVAL)),
     ]
+    if writes_to_keystone:
+        tasks.append(asyncio.create_task(load.repeat("project", load.create_project, PROJECT_INTERVAL)))
+
     try:
         await load.recovers("warm-up", time.monotonic())
         yield load

@@ -1,0 +1,1 @@
+"""The production example on kube-apiserver, beside cert-manager, Flux and a replicated MariaDB."""
