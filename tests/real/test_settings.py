@@ -1,11 +1,12 @@
 """Every server setting in a fixture, image or example has its reason in the tests' README."""
 
+import inspect
 import re
 from fnmatch import fnmatchcase
 from pathlib import Path
 
 import pytest
-from tests.real import directory, rabbitmq
+from tests.real import clusters, directory, rabbitmq
 from tests.real.postgres import Postgres
 
 from moorage.demo.servers import ceph, slapd
@@ -20,6 +21,17 @@ def read(*patterns):
 def assigned(text):
     """Return the names in the lines of the form `name = value`."""
     return set(re.findall(r"^(\w[^=\n]*?) *=", text, re.MULTILINE))
+
+
+def mariadb_settings():
+    """Return the options of the servers, whose names may have dashes or underscores. Those of clients do not count."""
+    launchers = read("tests/real/mariadb.py", "tests/real/replication.py", "src/moorage/app/images/mariadb/image.toml")
+    lines = [line for line in launchers.splitlines() if not re.search("CLIENT|run_client|--version|-upgrade ", line)]
+    options = re.findall(r"--(\w[\w-]*)", "\n".join(lines))
+
+    in_files = re.findall(r"^\w[\w-]*", read("examples/**/*.cnf"), re.MULTILINE)
+    for_galera = re.findall(r'(?:"|\\n)(\w+) = ', inspect.getsource(clusters.Galera.configure))
+    return {name.replace("-", "_") for name in (*options, *in_files, *for_galera)}
 
 
 def postgresql_settings():
@@ -58,6 +70,7 @@ def ceph_settings():
 
 
 SERVERS = {
+    "MariaDB": mariadb_settings,
     "PostgreSQL": postgresql_settings,
     "memcached": memcached_settings,
     "RabbitMQ": rabbitmq_settings,
