@@ -16,7 +16,7 @@ from pathlib import Path
 from tests.e2e.kubernetes.cluster import ROOT, running_node
 from tests.real.cert_manager import Certificate, ClusterIssuer, cert_manager, create_issuer
 from tests.real.kubectl import MATCHING, Kubectl
-from tests.real.kubernetes import BIN, kubernetes, write_kubeconfig
+from tests.real.kubernetes import BIN, Kubernetes, kubernetes, write_kubeconfig
 from tests.real.process import Command, running
 
 from moorage.app.waiting import objects
@@ -35,6 +35,7 @@ WEBHOOK = "moorage-webhook"
 @dataclass(frozen=True)
 class Cluster:
     folder: Path
+    api: Kubernetes
     kubectl: Kubectl
     webhook_issuer: ClusterIssuer
     webhook_address: str
@@ -46,6 +47,10 @@ class Cluster:
     @property
     def webhook_certificate(self):
         return Certificate(self.system, WEBHOOK)
+
+    def node(self):
+        """Run pods. Start this after the servers that they use, because Cinder is slow to stop without them."""
+        return running_node(self.api, self.folder)
 
     def mount_webhook_secret(self):
         files = self.folder / WEBHOOK
@@ -120,10 +125,9 @@ def running_cluster(folder):
         kubectl = Kubectl(api.kubeconfig, folder, "openstack", MATCHING)
         stack.enter_context(cert_manager(kubectl, folder))
 
-        cluster = Cluster(folder, kubectl, create_issuer(kubectl, "webhooks"), free_address(443))
+        cluster = Cluster(folder, api, kubectl, create_issuer(kubectl, "webhooks"), free_address(443))
         _install_chart(cluster)
 
-        stack.enter_context(running_node(api, folder))
         hosts = stack.enter_context(_hosts_file(cluster))
         stack.enter_context(_operator(cluster, api.url, hosts))
         yield cluster

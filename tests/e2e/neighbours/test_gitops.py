@@ -31,8 +31,9 @@ def galera(empty_site):
 
 @pytest.fixture(scope="module")
 def site(empty_site, galera):
-    empty_site.commit(empty_site.documents(*galera))
-    return empty_site
+    with empty_site.cluster.node():
+        empty_site.commit(empty_site.documents(*galera))
+        yield empty_site
 
 
 async def test_the_cloud_works_once_flux_calls_it_healthy(site):

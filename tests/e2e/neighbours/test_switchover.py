@@ -78,8 +78,9 @@ def site(empty_site, database):
         settings["clusterRef"] = {"name": "db"}
         settings["tls"]["clientCertSecretRef"] = {"name": f"{service['metadata']['name']}-db-client"}
 
-    empty_site.commit(documents)
-    return empty_site
+    with empty_site.cluster.node():
+        empty_site.commit(documents)
+        yield empty_site
 
 
 async def record_verdicts(api, name, history):
