@@ -44,8 +44,9 @@ def write_probe(
         result = await _try_write(identity)
         if result is Result.FAILED:
             message = (
-                f"Keystone reads its database ({database}), but writes fail. That is over about a minute after a"
-                " switchover; if it lasts, check that this address leads to the writable primary"
+                f"Keystone can read its database ({database}), but a write failed within the last"
+                f" {RECOVERY_TIME.seconds} seconds. After a switchover, this clears by itself. Otherwise, check that"
+                " the server is not read-only, and that this address leads to the primary"
             )
             return _Refusal(
                 WRITES, result, "DatabaseNotWritable", message, next_command=next_command, refused_at=ctx.now()
