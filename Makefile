@@ -102,7 +102,7 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 	@MOORAGE_CONTRACT=1 $(PY) -m pytest -v --tb=short tests/pocketid/contract/test_operations.py
 
 acceptance: .venv/.ready  ## run the slow suites, and the tests on other releases (needs root; not in CI)
-	@$(APT) $(TEST_SERVERS) python3-venv uidmap haproxy iproute2 $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV) $(LEMONLDAP)
+	@$(APT) $(TEST_SERVERS) python3-venv uidmap haproxy iproute2 nftables libfaketime $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV) $(LEMONLDAP)
 	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud cinder-csi opentofu tofu-provider
 	@$(PY) tools/conformance.py neighbours cert-manager-crds flux flux-crds
 	@$(PY) tools/keycloak.py
