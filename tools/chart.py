@@ -13,7 +13,7 @@ from moorage.openstack.external.kinds import REFERENCED
 from moorage.runtime.install import rules, to_yaml
 
 SCHEMA = Path(__file__).resolve().parent.parent / "deploy" / "values.schema.json"
-SET_BY_CHART = {"tcp_address", "path", "audit_directory"}
+SET_BY_CHART = {"tcp_address", "peers", "path", "audit_directory"}
 """Options of delegation.conf that must match the pod's ports and volume."""
 _ONE_LINE = r"^([^\s#;]\S*( +[^\s#;]\S*)*)?$"
 """INI has no quoting: a line break would start another option, and ` #` or ` ;` a comment."""

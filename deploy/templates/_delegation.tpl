@@ -6,6 +6,9 @@
   "interface_metrics" (dict "tcp_address" "*:8080")
   "storage" (dict "path" (print "/var/lib/moorage/store/" (.Values.delegationService.storeFile | default "delegation.db")))
   "delegation" (dict "audit_directory" "/var/lib/moorage/audit") }}
+{{- if gt (int .Values.delegationService.replicas) 1 }}
+{{- $_ := set $fixed.interface_metrics "peers" (printf "moorage-delegation-peers.%s.svc:8080" .Release.Namespace) }}
+{{- end }}
 {{- $config := deepCopy .Values.delegationService.config }}
 {{- range $name, $initial := dict "actor_labels" true "audit_retention_days" 90 "cascade_app_cred" true "grace_period" 3600 }}
 {{- $value := include "moorage.delegation.default" (list $ $name $initial) }}

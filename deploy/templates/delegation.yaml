@@ -18,6 +18,21 @@ metadata:
   labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
 data:
   delegation.conf: | {{- $conf | nindent 4 }}
+{{- if gt (int $service.replicas) 1 }}
+---
+# Its name resolves to the ready pods. A pod with a fault becomes unready only if one of these is healthy.
+apiVersion: v1
+kind: Service
+metadata:
+  name: moorage-delegation-peers
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  selector: {{- include "moorage.delegation.selector" . | nindent 4 }}
+  ports:
+    - {name: health, port: 8080, targetPort: metrics}
+{{- end }}
 ---
 apiVersion: v1
 kind: Service

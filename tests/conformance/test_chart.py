@@ -324,6 +324,11 @@ def test_the_delegation_service_loads_the_rendered_configuration(tmp_path):
     [container] = documents["StatefulSet"]["spec"]["template"]["spec"]["containers"]
     assert container["readinessProbe"]["httpGet"]["path"] == "/readyz/node"
 
+    [peers] = (item for item in yaml.safe_load_all(done.stdout) if item and item.get("spec", {}).get("clusterIP"))
+    name = "{name}.{namespace}.svc".format_map(peers["metadata"])
+    assert config.interface_metrics.peers == ((name, config.interface_metrics.tcp_address.port),)
+    assert peers["spec"]["selector"] == documents["StatefulSet"]["spec"]["selector"]["matchLabels"]
+
 
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
 def test_one_system_gets_only_its_own_rules_webhooks_and_controllers(system):

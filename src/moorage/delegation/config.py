@@ -349,6 +349,9 @@ class InternalInterface(CertificateOptions):
 class MetricsInterface(Section):
     tcp_address: ListenAddress | None = None
     """Listener for `/metrics`, `/healthz` and `/readyz`."""
+    peers: Annotated[tuple[ListenAddress, ...], _COMMA_SEPARATED] = ()
+    """This listener of the other nodes, as HOST:PORT. A name may stand for several nodes, including this one. A node
+    that has lost the store or Keystone fails `/readyz/node` only while one of them is healthy."""
 
 
 class KeystoneOptions(Section):

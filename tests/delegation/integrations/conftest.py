@@ -16,6 +16,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         form = parse_qs(self.rfile.read(int(self.headers.get("Content-Length", 0))).decode())
         self.server.requests.append((self.path, form))
+        self.server.last_headers = self.headers
         route = self.server.routes.get(self.path, (404, {}))
         response = route() if callable(route) else route
         if response is None:

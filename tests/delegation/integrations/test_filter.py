@@ -194,6 +194,13 @@ def test_dropped_connection_is_retried(build, peer, options, status):
     assert build(**options)(forge()).status_code == status
 
 
+@pytest.mark.parametrize(("retry_after", "status"), [("1", 200), ("30", 503)])
+def test_a_nodes_503_is_retried(build, peer, retry_after, status):
+    peer.routes[JWKS] = [peer.routes[JWKS], (503, {}, ("Retry-After", retry_after))].pop
+
+    assert build()(forge()).status_code == status
+
+
 def test_lasting_outage_is_retried_only_at_its_start(build, peer, frozen):
     call = build(http_request_max_retries=1)
     peer.routes[JWKS] = None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Sequence
 from urllib.parse import quote
 
@@ -9,7 +10,7 @@ from keystoneauth1 import exceptions
 from keystoneauth1.session import Session
 
 from .exceptions import Unavailable
-from .plugins.credentials import Credentials
+from .plugins.credentials import Credentials, SvidRequests
 from .reference import GrantReference
 from .transport import Json, error_code
 
@@ -75,17 +76,20 @@ class GrantClient:
 
     def _request(self, method: str, path: str, expected: int, user_token: str = "", json: Json | None = None) -> Json:
         with self._credentials.transport(self._endpoint, self._session) as transport:
-            headers = {"X-Auth-Token": user_token} if user_token else self._svid_headers(transport.timeout)
-            status, body = transport.request(method, path, json=json, headers=headers)
+            if user_token:
+                # All attempts share the key, so that they create one grant.
+                headers = {"X-Auth-Token": user_token, "Idempotency-Key": uuid.uuid4().hex}
+                status, body = transport.fail_over(lambda: transport.request(method, path, json=json, headers=headers))
+            else:
+                status, body = SvidRequests(self._credentials, f"{self._endpoint}/v4").send(
+                    transport, lambda assertion: transport.request(method, path, headers=_svid_headers(assertion))
+                )
+
         if status == expected:
             return body
         if status in _REFUSALS and (code := error_code(body)):
             raise _REFUSALS[status](str(body["error"].get("message")), details=code, http_status=status)
         raise self._wrong_response(status)
-
-    def _svid_headers(self, timeout: float) -> dict[str, str]:
-        form = self._credentials.assertion(f"{self._endpoint}/v4", timeout)
-        return {"X-Client-Assertion": form["client_assertion"]} if form else {}
 
     def _text(self, body: Json, resource: str, field: str) -> str:
         value = body[resource].get(field) if isinstance(body.get(resource), dict) else None
@@ -96,3 +100,7 @@ class GrantClient:
     def _wrong_response(self, status: int | None = None) -> Unavailable:
         message = f"{self._endpoint} did not answer as the delegation service; check delegation_url and any proxy"
         return Unavailable(message, http_status=status)
+
+
+def _svid_headers(assertion: dict[str, str]) -> dict[str, str]:
+    return {"X-Client-Assertion": assertion["client_assertion"]} if assertion else {}

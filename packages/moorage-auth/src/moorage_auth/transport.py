@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import ssl
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from time import monotonic
+from typing import Any, TypeVar
 
 import requests
 from requests.adapters import HTTPAdapter
@@ -14,6 +16,10 @@ from urllib3.util.ssl_ import create_urllib3_context
 from .exceptions import Unavailable, Unreachable
 
 Json = dict[str, Any]
+T = TypeVar("T")
+CONNECTIONS = 4
+"""Attempts per request. A load balancer may give several in a row to the same node."""
+CONNECT_TIMEOUT = 5
 _PARTIAL_CHAIN = 0x80000  # ssl.VERIFY_X509_PARTIAL_CHAIN, which Python 3.9 lacks
 
 
@@ -22,6 +28,11 @@ def error_code(body: object) -> str | None:
     error = body.get("error") if isinstance(body, dict) else None
     code = error.get("error") if isinstance(error, dict) else None
     return code if isinstance(code, str) else None
+
+
+def is_node_failure(error: Unavailable) -> bool:
+    """Whether another node may succeed at once. A node that has lost a dependency sends 503 with `Retry-After: 1`."""
+    return isinstance(error, Unreachable) or (error.http_status, error.retry_after) == (503, 1)
 
 
 class TlsAdapter(HTTPAdapter):
@@ -88,7 +99,7 @@ class Transport:
                 headers=headers,
                 verify=self.verify,
                 cert=self.cert,
-                timeout=self.timeout,
+                timeout=(min(self.timeout, CONNECT_TIMEOUT), self.timeout),
                 allow_redirects=False,
             )
         except OSError as error:
@@ -112,6 +123,17 @@ class Transport:
         if not isinstance(body, dict):
             raise Unavailable(f"{url} did not return a JSON object; check the configured URL", http_status=status)
         return status, body
+
+    def fail_over(self, send: Callable[[], T]) -> T:
+        """Call `send` again after a node's failure, until `timeout` has passed. It must be safe to repeat."""
+        deadline = monotonic() + self.timeout
+        for _ in range(CONNECTIONS - 1):
+            try:
+                return send()
+            except Unavailable as error:
+                if not is_node_failure(error) or monotonic() >= deadline:
+                    raise
+        return send()
 
     def describe_token(self, token: str) -> Json | None:
         """The token's current Identity v3 body, with the catalog, or None if it is no longer valid."""

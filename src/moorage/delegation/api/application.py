@@ -103,8 +103,9 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
         audit_refusal(ctx, request, operation, error)
         response = error_response(error, oauth=route.auth == "client")
         result = error.code
-        if error.code == "invalid_client":
-            response.force_close()  # a new connection presents the client's current certificate
+        # A new connection presents the client's current certificate, and a load balancer can give it to another node.
+        if error.code == "invalid_client" or error.status == 503:
+            response.force_close()
 
     response.headers.setdefault("Cache-Control", "no-store")
     response.headers["X-OpenStack-Request-ID"] = identifier

@@ -70,6 +70,7 @@ _KEY: Final = ("signing_key", KeyStatus)
 HEALTH: Final = (
     Route("GET", "/healthz", health.liveness, "none"),
     Route("GET", "/readyz", health.readiness, "none"),
+    Route("GET", "/readyz/all", health.full_readiness, "none"),
     Route("GET", "/readyz/node", health.node_readiness, "none"),
 )
 MONITORING: Final = (*HEALTH, Route("GET", "/metrics", health.metrics, "none"))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from moorage.delegation.audit.events import Event
 from moorage.delegation.context import Context
@@ -48,9 +48,7 @@ async def update_client(ctx: Context, caller: Caller, domain_id: str, name: str,
     await ctx.policy.enforce_change("oauth2_client:update", caller, {"domain_id": domain_id})
     ceiling = await _requested_ceiling(ctx, domain_id, request)
 
-    async def prepare(transaction: Transaction) -> Event | None:
-        registered = await ctx.clients.all_for_update(transaction)
-        old = _find(registered, domain_id, name)
+    def prepare(transaction: Transaction, old: Client, registered: list[Client]) -> Event | None:
         new = rules.apply_update(old, request, ceiling)
         if new.to_bytes() == old.to_bytes():
             return None
@@ -60,31 +58,48 @@ async def update_client(ctx: Context, caller: Caller, domain_id: str, name: str,
         ctx.clients.save(transaction, new)
         return _event("oauth2_client.delegation.update", caller, old, new)
 
-    await ctx.audit.transact(ctx.store, prepare)
-    return _find(await ctx.clients.all(), domain_id, name)
+    await _change(ctx, domain_id, name, prepare)
+    return _require(_named(await ctx.clients.all(), domain_id, name))
 
 
 async def delete_client(ctx: Context, caller: Caller, domain_id: str, name: str) -> None:
     """Delete a client. That alone makes its grants unusable; marking them is for the users' information."""
     await ctx.policy.enforce_change("oauth2_client:delete", caller, {"domain_id": domain_id})
-    client_id = ""
 
-    async def prepare(transaction: Transaction) -> Event:
-        nonlocal client_id
-        old = _find(await ctx.clients.all_for_update(transaction), domain_id, name)
+    def prepare(transaction: Transaction, old: Client, _registered: list[Client]) -> Event:
         new = old.model_copy(update={"enabled": False, "deleted_at": utcnow()})
-        client_id = old.client_id
         ctx.clients.save(transaction, new)
-        ctx.grants.schedule_client_cleanup(transaction, client_id)
+        ctx.grants.schedule_client_cleanup(transaction, old.client_id)
         return _event("oauth2_client.delete", caller, old, new)
 
+    deleted = await _change(ctx, domain_id, name, prepare)
+    await disable_client_grants(ctx, deleted.client_id, limit=100)  # maintenance does the rest
+
+
+async def _change(
+    ctx: Context, domain_id: str, name: str, edit: Callable[[Transaction, Client, list[Client]], Event | None]
+) -> Client:
+    """Edit a client, and return its former state.
+
+    This writes even if the client is missing or needs no change. Otherwise an earlier request that got 503 could still
+    create or enable it afterwards.
+    """
+    old: Client | None = None
+
+    async def prepare(transaction: Transaction) -> Event | None:
+        nonlocal old
+        registered = await ctx.clients.all_for_update(transaction)
+        ctx.clients.fence(transaction)
+        old = _named(registered, domain_id, name)
+        return edit(transaction, old, registered) if old else None
+
     await ctx.audit.transact(ctx.store, prepare)
-    await disable_client_grants(ctx, client_id, limit=100)  # maintenance does the rest
+    return _require(old)
 
 
 async def show_client(ctx: Context, caller: Caller, domain_id: str, name: str) -> Client:
     await ctx.policy.enforce("oauth2_client:show", caller, {"domain_id": domain_id})
-    return _find(await ctx.clients.all(), domain_id, name)
+    return _require(_named(await ctx.clients.all(), domain_id, name))
 
 
 async def list_clients(ctx: Context, caller: Caller, domain_id: str) -> list[Client]:
@@ -113,11 +128,14 @@ async def _requested_ceiling(ctx: Context, domain_id: str, request: ClientUpdate
     return rules.resolve_ceiling(update, roles, await ctx.keystone.implied_roles.refresh())
 
 
-def _find(clients: Iterable[Client], domain_id: str, name: str) -> Client:
-    for client in clients:
-        if (client.domain_id, client.provider_id) == (domain_id, name):
-            return client
-    raise not_found("client")
+def _named(clients: Iterable[Client], domain_id: str, name: str) -> Client | None:
+    return next((client for client in clients if (client.domain_id, client.provider_id) == (domain_id, name)), None)
+
+
+def _require(client: Client | None) -> Client:
+    if client is None:
+        raise not_found("client")
+    return client
 
 
 def _event(name: str, caller: Caller, old: Client | None, new: Client) -> Event:

@@ -56,8 +56,12 @@ class ClientRepository:
         transaction.expect(_REGISTRY, entry)
         return await self.all()
 
-    def save(self, transaction: Transaction, client: Client) -> None:
+    def fence(self, transaction: Transaction) -> None:
+        """Make every earlier change fail if it has not reached the store yet, as after a 503."""
         transaction.put(_REGISTRY)
+
+    def save(self, transaction: Transaction, client: Client) -> None:
+        self.fence(transaction)
         transaction.put(f"client/{client.client_id}", client.to_bytes())
         for pattern in client.spiffe_ids if client.enabled else ():
             transaction.put(f"client-svid/{pattern}", client.client_id.encode())

@@ -20,7 +20,6 @@ from moorage.delegation.workloads.rules import paused_reason, within_ceiling
 
 from .lifecycle import is_orphaned, may_grant_to_workloads
 from .models import Grant, PausedReason
-from .repository import index
 from .rules import check_client, is_within_boundary
 
 
@@ -87,8 +86,12 @@ async def show_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> l
 
 
 async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> None:
-    in_project = ctx.grants.each(index("workload_project_id", workload.project_id))
-    grants = [grant async for grant in in_project if grant.workload == workload]
+    """Delete every grant of a workload, including one whose creation got 503 and could still reach the store."""
+    if await _may_fence(ctx, caller, workload):
+        await ctx.rollback.check()
+        await ctx.grants.fence_workloads(workload.project_id)
+
+    grants = await ctx.grants.ever_to_workload(workload)
     if not any([await is_visible(ctx, caller, grant) for grant in grants]):
         raise not_found("workload")
 
@@ -101,6 +104,13 @@ async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) ->
         except ApiError as error:
             if error.status != 404:  # a concurrent deletion of one grant must not spare the others
                 raise
+
+
+async def _may_fence(ctx: Context, caller: Caller, workload: WorkloadId) -> bool:
+    """A fence makes the project's concurrent creations start again, so other users must not be able to write one."""
+    if caller.system or caller.project_id == workload.project_id:
+        return True
+    return any([await is_visible(ctx, caller, grant) for grant in await ctx.grants.ever_to_workload(workload)])
 
 
 async def delete_grant(ctx: Context, caller: Caller, grant_id: str) -> None:

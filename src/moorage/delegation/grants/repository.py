@@ -9,6 +9,7 @@ grant-count/...                     quota counters
 grant-deleted/{id}                  kept while tokens of a deleted grant may still be valid
 grant-cleanup/{client id}           deleted clients whose grants are not all marked yet
 workload/{project id}/{name}        the grants that a login of this workload considers
+workload-fence/{project id}         written before a workload is deleted, so that no earlier creation arrives later
 
 For a grant to a workload, the record and index keys start with `workload-`. Nodes of 0.3.0 and earlier cannot parse
 such a grant, and never read those keys. For any grant that is limited to services, they start with `limited-`,
@@ -41,6 +42,9 @@ _WORKLOAD_ID_PREFIX: Final = "wl-"
 _WORKLOAD_SPACE: Final = "workload-"
 _LIMITED_ID_PREFIX: Final = "ltd-"
 _LIMITED_SPACE: Final = "limited-"
+_WORKLOAD_FENCE: Final = "workload-fence/"
+_FENCE_SECONDS: Final = 86400
+"""Far longer than TCP keeps trying to deliver a write."""
 _SPACES: Final = ("", _WORKLOAD_SPACE, _LIMITED_SPACE)
 
 
@@ -197,6 +201,9 @@ class GrantRepository:
             transaction.put(key)
         if (grant := new or old) and grant.workload:
             await self._update_workload(transaction, grant.workload, grant.id, new)
+            if old is None:
+                fence = _WORKLOAD_FENCE + grant.target.project_id
+                transaction.expect(fence, *await self._store.get(fence))
 
         changed = sorted(_counters(old) ^ _counters(new))
         counts = {}
@@ -236,6 +243,12 @@ class GrantRepository:
             transaction.put(_workload_key(workload), updated.to_bytes())
         else:
             transaction.delete(_workload_key(workload))
+
+    async def fence_workloads(self, project_id: str) -> None:
+        """Make every earlier creation of a workload's grant fail if it has not reached the store yet."""
+        transaction = Transaction()
+        transaction.put(_WORKLOAD_FENCE + project_id, keep_until=time.time() + _FENCE_SECONDS)
+        await self._store.commit(transaction)
 
     async def record_redemption(self, grant_id: str, now: datetime) -> None:
         await self._annotate(grant_id, last_redeemed_at=now)

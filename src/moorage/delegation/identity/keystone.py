@@ -65,6 +65,8 @@ class Keystone:
         self._reads = SharedReads()
         self._disabled = DisabledProjects(self._disabled_projects)
         self.implied_roles = Cached(self._implied_roles, max_age=60)
+        self.probe = Cached(self._implied_roles, max_age=5)
+        """A small read that shows whether Keystone responds and accepts the account."""
         self.services = Cached(lambda: self._pages(Service, "services", {}), max_age=60)
         self.endpoints = Cached(lambda: self._pages(Endpoint, "endpoints", {}), max_age=60)
         self.endpoint_filter = EndpointFilter(client, self._request)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import ssl
 from base64 import b64decode, b64encode
 from collections.abc import AsyncGenerator
+from contextlib import suppress
 from http import HTTPStatus
 from typing import Any, Final
 
@@ -13,6 +15,7 @@ import orjson
 import structlog
 
 from moorage.core.errors import InputError
+from moorage.delegation.batching import Batcher
 from moorage.delegation.config import StorageOptions
 from moorage.delegation.errors import Unavailable
 from moorage.files import read_failure
@@ -27,6 +30,8 @@ _SNAPSHOT_PAGE: Final = 2000
 _REQUIRE_LEADER: Final = {"Grpc-Metadata-hasleader": "true"}
 """A member without a leader then rejects a request on arrival, instead of holding it until the timeout."""
 _NO_LEADER: Final = "etcdserver: no leader"
+_PROBE_WAIT: Final = 0.1
+"""Seconds that a request waits for a store that was lost a moment ago."""
 _log = structlog.get_logger(__name__)
 
 
@@ -64,12 +69,19 @@ class _ClientTls:
 
 
 class EtcdStore:
-    """A `Store` under one key prefix. It uses one member until that member fails."""
+    """A `Store` under one key prefix. It uses one member until that member fails.
+
+    Once every member has failed, only a shared probe waits for them. Requests then fail quickly, so that their callers
+    have time to try another node.
+    """
 
     def __init__(self, options: StorageOptions) -> None:
         self._endpoints = options.endpoints
         self._prefix = options.prefix
         self._current = 0
+        self._outage = ""
+        """How every member failed, until one responds again."""
+        self._probes = Batcher(self._probe)
         self._tls = _ClientTls(options)
         self._session = aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(limit=0, limit_per_host=100),
@@ -125,6 +137,7 @@ class EtcdStore:
 
     async def close(self) -> None:
         await self._session.close()
+        await self._probes.drain()
 
     def _key(self, key: str) -> str:
         return _base64(encode_key(self._prefix + key))
@@ -146,6 +159,22 @@ class EtcdStore:
         ]
 
     async def _call(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
+        if self._outage:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_PROBE_WAIT):
+                    await self._probes.submit(None)
+            if self._outage:
+                raise Unavailable("the store", self._outage)
+
+        return await self._try_members(method, request, repeatable=repeatable)
+
+    async def _probe(self, waiters: list[None]) -> list[None]:
+        with suppress(Unavailable):
+            await self._try_members("range", {"key": self._key("-")}, repeatable=True)
+            self._outage = ""
+        return waiters
+
+    async def _try_members(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
         """Try each member once. A write moves on only if the previous member cannot have applied it."""
         body = orjson.dumps(request)
         first = self._current
@@ -160,8 +189,10 @@ class EtcdStore:
                 if self._current == index:
                     self._current = (index + 1) % count
                 if not (repeatable or error.rejected):
-                    break
-        raise Unavailable("the store", "; ".join(failures))
+                    raise Unavailable("the store", "; ".join(failures)) from None
+
+        self._outage = "; ".join(failures)
+        raise Unavailable("the store", self._outage)
 
     async def _post(self, url: str, body: bytes) -> _Message:
         if self._session.closed:

@@ -13,8 +13,8 @@ from functools import partial
 from time import perf_counter, sleep
 from typing import Any
 
-from moorage_auth.exceptions import Unavailable, Unreachable
-from moorage_auth.transport import Json, Transport
+from moorage_auth.exceptions import Unavailable
+from moorage_auth.transport import Json, Transport, is_node_failure
 
 Send = Callable[[], tuple[int, Json]]
 
@@ -51,8 +51,8 @@ class CircuitBreaker:
                     self._open(_WHOLE_SERVICE, ping)
                     self._open(key, send)
                     raise
-                if retries <= 0 or not isinstance(error, Unreachable):
-                    self._was_reachable = not isinstance(error, Unreachable)
+                if retries <= 0 or not is_node_failure(error):
+                    self._was_reachable = not is_node_failure(error)
                     raise
             else:
                 self._was_reachable = True

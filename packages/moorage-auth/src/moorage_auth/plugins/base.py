@@ -20,7 +20,7 @@ from keystoneauth1.session import Session
 from moorage_auth.exceptions import GrantDisabled, OperationExpired, Unavailable
 from moorage_auth.transport import Json
 
-from .credentials import Credentials
+from .credentials import Credentials, SvidRequests
 
 LOG = logging.getLogger(__name__)
 # Shares of a token's lifetime. The spread keeps the plugins of a restarted service from renewing together.
@@ -47,6 +47,7 @@ class DelegationPlugin(BaseIdentityPlugin):
         super().__init__(credentials.endpoint(auth_url, "auth_url"))
         self._path = f"/v4/oauth2/{quote(domain_id, safe='')}/token"
         self._credentials = credentials
+        self._requests = SvidRequests(credentials, self.auth_url + self._path)
         self._narrowing = {"audience": _words(audience), "scope": " ".join(_words(scope)) or None}
         self._last_token: str | None = None
         self._expires_at = 0.0
@@ -90,16 +91,18 @@ class DelegationPlugin(BaseIdentityPlugin):
 
     def _request_token(self, session: Session) -> access.AccessInfo:
         with self._credentials.transport(self.auth_url, session) as transport:
-            assertion = self._credentials.assertion(self.auth_url + self._path, transport.timeout)
+            form = self._form() | self._narrowing
             started = time.time()
-            status, body = transport.request("POST", self._path, form=self._form() | self._narrowing | assertion)
+            status, body = self._requests.send(
+                transport, lambda assertion: transport.request("POST", self._path, form=form | assertion)
+            )
             if status != 200:
                 raise self._refusal(status, body)
             token = body.get("access_token")
             lifetime = body.get("expires_in")
             if not isinstance(token, str) or not isinstance(lifetime, int):
                 raise Unavailable("The token response lacks access_token or expires_in; check auth_url")
-            description = transport.describe_token(token)
+            description = transport.fail_over(lambda: transport.describe_token(token))
         if description is None:
             # A proxy may have answered. If access was really lost, the next token request says why.
             raise Unavailable("The delegated token was rejected right after it was issued; try again")

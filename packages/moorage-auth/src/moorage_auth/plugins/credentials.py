@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from importlib.util import find_spec
@@ -12,7 +12,7 @@ from keystoneauth1.exceptions import OptionError
 from keystoneauth1.session import Session
 
 from moorage_auth.exceptions import Unavailable
-from moorage_auth.transport import Transport
+from moorage_auth.transport import Json, Transport
 
 ASSERTION_TYPE = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 DEFAULT_TIMEOUT = 30
@@ -70,6 +70,38 @@ class Credentials:
             except (OSError, UnicodeDecodeError):
                 raise Unavailable("assertion_source: cannot read a JWT-SVID from the file; check the path") from None
         return {"client_assertion_type": ASSERTION_TYPE, "client_assertion": svid}
+
+
+class SvidRequests:
+    """Sends requests that an SVID authenticates, and repeats them after a node's failure.
+
+    Each attempt fetches a JWT-SVID, but a file or an agent's cache can return the same one. It is sent again, because a
+    node without its store cannot have used it up, and the service accepts it at most once.
+    """
+
+    def __init__(self, credentials: Credentials, audience: str) -> None:
+        self._credentials = credentials
+        self._audience = audience
+        self._unconfirmed: dict[str, str] | None = None
+        """The JWT-SVID of the last attempt that failed."""
+
+    def send(self, transport: Transport, request: Callable[[dict[str, str]], tuple[int, Json]]) -> tuple[int, Json]:
+        """`request` gets the result of `Credentials.assertion`."""
+
+        def attempt() -> tuple[int, Json]:
+            assertion = self._credentials.assertion(self._audience, transport.timeout)
+            try:
+                status, body = request(assertion)
+            except Unavailable:
+                self._unconfirmed = assertion
+                raise
+
+            if status == 401 and assertion and assertion == self._unconfirmed:
+                # Callers would take a refusal to mean that the service has lost its access.
+                raise Unavailable("assertion_source: a failed request may have used up the JWT-SVID; supply a new one")
+            return status, body
+
+        return transport.fail_over(attempt)
 
 
 def _is_socket(source: str) -> bool:
