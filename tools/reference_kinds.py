@@ -13,6 +13,7 @@ from moorage.app.explain import find, type_name
 from moorage.app.starters import starter_file
 from moorage.app.systems import KINDS, SYSTEMS
 from moorage.core.pause import PAUSED
+from moorage.runtime.late_requests import AWAITING_LATE_REQUESTS
 from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
 
 NOTES = Path(__file__).with_name("reference_notes")
@@ -90,7 +91,9 @@ def _page(kind: Any, links: dict[str, str]) -> Iterator[str]:
     yield from _fields({"properties": own}, "status", links)
 
     system = next(system for system in SYSTEMS if kind.kind in system.folders)
-    yield from _reasons_and_events(system.module(kind.kind, "report"))
+    yield from _reasons_and_events(
+        system.module(kind.kind, "report"), system.module(kind.kind, "controller").CONTROLLER
+    )
     yield from _columns(column for column in kind.columns if column.name not in _COMMON_COLUMNS)
 
     notes = NOTES / f"{kind.kind.lower()}.md"
@@ -267,12 +270,14 @@ def _text(text: str) -> str:
     return _CODE_OR_MARKUP.sub(lambda match: match[1] or {"<": "&lt;", "*": r"\*"}[match[2]], " ".join(text.split()))
 
 
-def _reasons_and_events(report: Any) -> Iterator[str]:
+def _reasons_and_events(report: Any, controller: Any) -> Iterator[str]:
     """List the reasons and events that the kind's report.py declares."""
     yield "## Conditions\n"
     yield "The [index of reasons](reasons.md) explains each reason and event.\n"
+
+    shared = (PAUSED, UNPARSEABLE, AWAITING_LATE_REQUESTS) if controller.forget_reads else (PAUSED, UNPARSEABLE)
     for type_, declared in report.REASONS.items():
-        reasons = dict.fromkeys((*declared, PAUSED, UNPARSEABLE) if type_ == "Ready" else declared)
+        reasons = dict.fromkeys((*declared, *shared) if type_ == "Ready" else declared)
         yield f"- **{type_}:** {', '.join(f'`{reason}`' for reason in reasons)}"
     yield "\n## Events\n"
     yield ", ".join(f"`{event}`" for event in dict.fromkeys((*report.EVENTS, PAUSED, OUTDATED, UNPARSEABLE))) + "\n"

@@ -14,6 +14,7 @@ from tools.reference_reasons import NOTES, declared_reasons, index
 from moorage.core.health import CHECKS_PASS, NOT_CHECKED
 from moorage.core.pause import PAUSED
 from moorage.keystone.backend.settings import causes
+from moorage.runtime.late_requests import AWAITING_LATE_REQUESTS
 from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
 from moorage.runtime.status import NOT_WORKING
 
@@ -80,7 +81,7 @@ def test_reasons_in_the_source_are_listed(folder: str) -> None:
 
 def test_declared_reasons_are_listed() -> None:
     held = {value for name, value in vars(causes).items() if name.isupper() and isinstance(value, str)}
-    common = {CHECKS_PASS, NOT_CHECKED, NOT_WORKING, OUTDATED, PAUSED, UNPARSEABLE}
+    common = {AWAITING_LATE_REQUESTS, CHECKS_PASS, NOT_CHECKED, NOT_WORKING, OUTDATED, PAUSED, UNPARSEABLE}
     composed = {f"{part}{state}" for part in ("API", "Scheduler") for state in ("Up", "Down")}
     assert (declared_reasons() | held | common | composed) - INTERNAL - listed() == set()
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import re
 import ssl
-from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AsyncExitStack, contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import cached_property
+from http import HTTPStatus
 from typing import Final, Protocol, Self
 from urllib.parse import urlsplit
 
@@ -30,6 +32,17 @@ SAFE_METHODS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
 _IDEMPOTENT_METHODS: Final = SAFE_METHODS | {"PUT", "DELETE"}
 _TARGET: Final = re.compile(r"[!-~]+")
 _HEADER_VALUE: Final = re.compile(r"[\t -~]*")
+_on_unanswered_write: Final[ContextVar[Callable[[], None]]] = ContextVar("on_unanswered_write", default=lambda: None)
+
+
+@contextmanager
+def observe_unanswered_writes(observer: Callable[[], None]) -> Iterator[None]:
+    """Call `observer` for each write within the block that may take effect after its sender stopped waiting."""
+    token = _on_unanswered_write.set(observer)
+    try:
+        yield
+    finally:
+        _on_unanswered_write.reset(token)
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +60,10 @@ class Call:
     headers: Sequence[tuple[str, str]] = field(default=(), repr=False)
     body: bytes | None = field(default=None, repr=False)
     read_only: bool = False
+
+    @property
+    def is_write(self) -> bool:
+        return self.method not in SAFE_METHODS and not self.read_only
 
 
 class Sender(Protocol):
@@ -111,6 +128,21 @@ class Server:
                 return await self._attempt(call, timeout)
 
     async def _attempt(self, call: Call, timeout: float) -> Response:
+        if not call.is_write:
+            return await self._exchange(call, timeout)
+
+        report_unanswered = _on_unanswered_write.get()
+        try:
+            response = await self._exchange(call, timeout)
+        except (TimeoutError, asyncio.CancelledError):
+            report_unanswered()
+            raise
+
+        if response.status == HTTPStatus.GATEWAY_TIMEOUT:  # a proxy stopped waiting, and the server may still be busy
+            report_unanswered()
+        return response
+
+    async def _exchange(self, call: Call, timeout: float) -> Response:
         headers = [("Accept", "application/json"), ("User-Agent", "moorage"), *call.headers]
         if call.body is not None:
             headers.append(("Content-Type", "application/json"))
@@ -122,7 +154,7 @@ class Server:
             tls=self._tls,
             server_name=self._server_name,
             timeout=exact_timeout(timeout, _CONNECT_TIMEOUT),
-            fence=None if call.method in SAFE_METHODS or call.read_only else self._fence,
+            fence=self._fence if call.is_write else None,
         ) as response:
             return await read_response(response, RESPONSE_LIMIT)
 

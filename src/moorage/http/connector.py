@@ -1,4 +1,4 @@
-"""An aiohttp connector that releases its sockets immediately.
+"""An aiohttp connector that releases its sockets immediately, and limits how late their data can arrive.
 
 aiohttp closes a discarded TLS connection gracefully and then forgets it. If the peer hangs, the socket outlives the
 session by 30 seconds. There is no public option for this, so this module uses two protected attributes.
@@ -7,13 +7,18 @@ session by 30 seconds. There is no public option for this, so this module uses t
 from __future__ import annotations
 
 import asyncio
+import socket
+from contextlib import suppress
 from functools import partial
-from typing import Any, cast
+from typing import Any, Final, cast
 from weakref import WeakSet
 
 import aiohttp
 from aiohttp.client_proto import ResponseHandler
 from aiohttp.connector import Connection
+
+DELIVERY_TIMEOUT: Final = 30.0
+"""Seconds after which Linux stops resending a request. Its default is 15 minutes, even if the process is frozen."""
 
 
 class _Protocol(ResponseHandler):
@@ -21,6 +26,14 @@ class _Protocol(ResponseHandler):
         super().__init__(asyncio.get_running_loop())
         self.used = False
         registry.add(self)
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        super().connection_made(transport)
+
+        connected = transport.get_extra_info("socket")
+        if connected is not None and hasattr(socket, "TCP_USER_TIMEOUT"):
+            with suppress(OSError):  # the peer may have closed the connection already
+                connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, int(DELIVERY_TIMEOUT * 1000))
 
     def close(self) -> None:
         self.abort()

@@ -112,9 +112,13 @@ class Endpoint:
                     middlewares=(partial(_attempt, fence),),
                 ) as response:
                     yield response
-        except StaleConnection:
-            self._connector.close_idle()  # the other idle connections are probably dead too
+        except (StaleConnection, TimeoutError):
+            self.close_idle()  # the other idle connections are probably dead too
             raise
+
+    def close_idle(self) -> None:
+        """Close the pooled connections, so that the next request opens a new one."""
+        self._connector.close_idle()
 
     async def aclose(self) -> None:
         await self._session.close()

@@ -7,7 +7,7 @@ import math
 import random
 from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from enum import Enum
 from types import TracebackType
@@ -18,7 +18,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from .config import Connection
 from .errors import ConnectionFailed, Forbidden, ServerError, TooManyRequests, Unauthorized
 from .transport import UNFENCED, Fence, Limits, Request, Transport
-from .watch import Scope, WatchEvent, WatchTiming, scope, stream, text_lines
+from .watch import Scope, WatchEvent, WatchSilent, WatchTiming, scope, stream, text_lines
 
 if TYPE_CHECKING:
     from moorage.schema.kind import Kind
@@ -105,6 +105,10 @@ class Client:
         """The seconds until another leader may write."""
         return self._left()
 
+    def close_idle_connections(self) -> None:
+        """Make the next requests connect again. After a network fault, a pooled connection may never respond."""
+        self._transport.close_idle()
+
     def observe(self, observer: Callable[[str, int], None]) -> None:
         """Report each attempt's method and status code (0 for no response) to `observer`."""
         self._transport.observers.append(observer)
@@ -169,14 +173,18 @@ class Client:
                 return
             query = {**query, "continue": meta["continue"]}
 
-    def watch(
+    async def watch(
         self, rt: ResourceType | Kind[Any], namespace: str = "", *, since: str = "", labels: str = "", fields: str = ""
     ) -> AsyncGenerator[WatchEvent, None]:
         """Yield events after `since` until the connection closes or goes idle. Use `follow` to reconnect.
 
         Raises Expired on a 410 or an ERROR event.
         """
-        return self.watch_scope(scope(_resource(rt), namespace, labels=labels, fields=fields), since)
+        selection = scope(_resource(rt), namespace, labels=labels, fields=fields)
+        with suppress(WatchSilent):
+            async with aclosing(self.watch_scope(selection, since)) as events:
+                async for event in events:
+                    yield event
 
     def watch_scope(self, selection: Scope, since: str) -> AsyncGenerator[WatchEvent, None]:
         self.calls["WATCH", selection.resource.plural] += 1

@@ -115,6 +115,10 @@ class Transport:
             self._endpoint = None
             await endpoint.aclose()
 
+    def close_idle(self) -> None:
+        if self._endpoint is not None:
+            self._endpoint.close_idle()
+
     async def json(self, request: Request, fence: Fence = UNFENCED) -> Any:
         """Return the decoded response, or None if it is empty. Raises ApiError or ConnectionFailed."""
         text = await self._text(request, fence)

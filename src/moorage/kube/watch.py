@@ -13,12 +13,16 @@ import aiohttp
 from moorage.core import json as wire
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.http.errors import translate_errors
+from moorage.http.errors import HttpError, translate_errors
 
 from .errors import ConnectionFailed, Expired
 from .transport import TRANSPORT_ERRORS, Request, Transport
 
 EventType = Literal["ADDED", "MODIFIED", "DELETED", "BOOKMARK"]
+
+
+class WatchSilent(ConnectionFailed):
+    """An open watch delivered nothing for too long, so changes may have been missed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,11 +71,12 @@ _RECONNECT_BACKOFF = Backoff(base=0.2, cap=30.0, jitter=0.5)
 class WatchTiming:
     """A watch's idle timeout (`silence`) and lifetime, in seconds.
 
-    kube-apiserver sends a bookmark about once a minute, so two silent minutes indicate a dead connection.
+    The server ends each watch after its lifetime, plus up to a quarter. A longer silence indicates a dead connection.
+    Bookmarks cannot show that sooner, because kube-apiserver sends one per minute at most.
     """
 
-    silence: float = 120.0
-    lifetime: float = 300.0
+    silence: float = 55.0
+    lifetime: float = 40.0
     backoff: Backoff = _RECONNECT_BACKOFF
 
 
@@ -81,30 +86,36 @@ Patience = WatchTiming  # the released name
 async def stream(
     transport: Transport, scope: Scope, since: str, timing: WatchTiming
 ) -> AsyncGenerator[WatchEvent, None]:
-    """Yield events until the connection closes, breaks or goes idle.
+    """Yield events until the connection closes or breaks.
 
-    Raises Expired if `since` is too old or the server sends an ERROR event, ApiError if it rejects the watch, and
-    ConnectionFailed if it is unreachable.
+    Raises Expired if `since` is too old or the server sends an ERROR event, ApiError if it rejects the watch,
+    ConnectionFailed if it is unreachable, and WatchSilent if the open connection goes idle.
     """
-    lifetime = int(timing.lifetime * (1.0 + random.random()))  # noqa: S311
+    lifetime = int(timing.lifetime * (1.0 + random.random() / 4))  # noqa: S311
     query = {**scope.query(), "watch": "1", "allowWatchBookmarks": "true", "timeoutSeconds": str(max(1, lifetime))}
     if since:
         query["resourceVersion"] = since
     path = scope.resource.path(scope.namespace)
     accept = scope.accept("PartialObjectMetadata")
     request = Request("GET", path, scope.resource.plural, query, accept=accept)
+
+    server = transport.connection.server
+    is_open = False
     try:
         async with transport.stream(request, timing.silence) as body, aclosing(_lines(body)) as lines:
+            is_open = True
             async for line in lines:
                 yield _event(line)
     except TRANSPORT_ERRORS as error:
-        raise ConnectionFailed(transport.connection.server, str(error) or "no response in time") from error
+        if is_open:
+            raise WatchSilent(server, f"the watch was silent for {timing.silence:g} seconds") from error
+        raise ConnectionFailed(server, str(error) or "no response in time") from error
 
 
 async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes, None]:
     """Yield complete lines of any length. A partial last line is dropped, because the next watch resends its event."""
     rest = bytearray()
-    with suppress(*TRANSPORT_ERRORS), translate_errors():
+    with suppress(HttpError, ConnectionError), translate_errors():
         async for chunk in body.iter_any():
             rest += chunk
             if b"\n" in chunk:

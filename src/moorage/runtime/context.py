@@ -16,6 +16,7 @@ from moorage.kube.client import Client, PatchType
 from moorage.kube.errors import Conflict, NotFound
 
 from .drift import APPLIED, contains, fingerprint
+from .late_requests import LateRequests
 from .lazy_cache import NotLoaded
 from .locks import KeyedLocks
 from .ownership import ForeignObject, refuse_foreign
@@ -126,6 +127,7 @@ class ReconcileContext:
     proxy: WorkloadHttp | None = field(default=None, repr=False)
     probes: Prober = field(default_factory=Prober, repr=False)
     is_command: bool = False
+    late_requests: LateRequests = field(default_factory=LateRequests, repr=False)
     _settled: dict[tuple[ResourceType, Key], tuple[str, str]] = field(default_factory=dict, init=False, repr=False)
 
     def now(self) -> datetime:

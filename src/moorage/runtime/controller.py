@@ -10,6 +10,7 @@ import random
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -18,6 +19,7 @@ from moorage.core.backoff import Backoff
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.http.client import observe_unanswered_writes
 from moorage.kube.errors import Conflict
 from moorage.supervision import supervise
 
@@ -121,6 +123,17 @@ class Controller:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
+    def expect_late_requests(self, keys: Collection[Key]) -> None:
+        """Compare these objects with their remote servers until no unanswered write can take effect."""
+        if keys and self.spec.forget_reads is not None:
+            self.ctx.late_requests.expect(self.spec.kind.resource, keys, self._compare_again)
+
+    def _compare_again(self, key: Key) -> None:
+        obj = self.ctx.cache.get(self.spec.kind.resource, key)
+        if obj is not None and self.spec.forget_reads is not None:
+            self.spec.forget_reads(self.ctx, obj)
+            self.queue.add(key, Priority.CHANGE if is_terminating(obj) else Priority.BACKGROUND)
+
     def _own_changed(self, old: JsonObject | None, new: JsonObject | None) -> None:
         if declared_change(old, new):
             obj = new or old or {}
@@ -196,8 +209,9 @@ class Controller:
     async def _reconcile(self, key: Key) -> str:
         """Reconcile a key and requeue it as needed. Return the metric's result label."""
         try:
-            async with asyncio.timeout(self.pace.reconcile_timeout):
-                outcome = await self.reconciler(key)
+            with observe_unanswered_writes(partial(self.expect_late_requests, (key,))):
+                async with asyncio.timeout(self.pace.reconcile_timeout):
+                    outcome = await self.reconciler(key)
         except Conflict as error:
             self._log(key).info("stale object, retrying", error=str(error), after=self._retry(key))
             return "requeue"

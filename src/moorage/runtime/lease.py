@@ -1,8 +1,9 @@
 """Leader election with a Lease, modeled on client-go.
 
-Two leaders never write at once: leadership counts from just before the renewal request, and ends `duration - deadline`
+Two leaders never send at once: leadership counts from just before the renewal request, and ends `duration - deadline`
 seconds before another replica may take over. Other machines' clocks are not trusted, so a Lease counts as expired only
-after we have seen it unchanged for its whole duration.
+after we have seen it unchanged for its whole duration. A request that was already sent can still arrive in the next
+term, so the Lease also tells a successor whether to expect any (see `late_requests`).
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ _log = structlog.get_logger("moorage.lease")
 
 _VERSION = "moorage.internal/version"
 _VERSION_OF = "moorage.internal/version-of"
+_LATE_REQUESTS = "moorage.internal/late-requests"
 
 
 class NotLeading(ExternalError):
@@ -55,7 +57,11 @@ def boot_time() -> float:
 
 @dataclass
 class Election:
-    """One candidate. `identity` must be unique to the process."""
+    """One candidate. `identity` must be unique to the process.
+
+    `has_late_requests` says whether an unanswered write may still arrive. Acquiring the Lease sets it from the previous
+    term, and releasing the Lease passes it on to the next.
+    """
 
     client: Client
     key: Key
@@ -63,6 +69,8 @@ class Election:
     terms: Terms = _TERMS
     clock: Callable[[], float] = boot_time
     sleep: Callable[[float], Awaitable[None]] = asyncio.sleep
+    has_late_requests: bool = field(default=False, init=False)
+    _is_renewing: bool = field(default=False, init=False)
     _until: float = field(default=float("-inf"), init=False)
     _observed: tuple[Any, float] = field(default=(None, 0.0), init=False)
 
@@ -81,12 +89,14 @@ class Election:
 
     async def acquire(self) -> None:
         """Wait until this process is the leader."""
+        self._is_renewing = False
         while not await self.attempt():
             await self.sleep(self.terms.retry * (1.0 + random.random() * 0.2))  # noqa: S311
         _log.info("leading", lease=str(self.key), identity=self.identity)
 
     async def hold(self) -> None:
         """Renew the Lease, and return when it is lost."""
+        self._is_renewing = True
         while True:
             await self.sleep(self.terms.retry)
             left = self._until - self.clock()
@@ -117,15 +127,22 @@ class Election:
         lease = await self.client.get(LEASES, self.key)
         if lease["spec"].get("holderIdentity") == self.identity:
             lease["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1, "renewTime": _micro(datetime.now(UTC))}
+            if self.has_late_requests:
+                lease["metadata"]["annotations"] = {**annotations_of(lease), _LATE_REQUESTS: "true"}
             await self.client.replace(LEASES, lease)
 
     async def attempt(self) -> bool:
         """Try once to acquire or renew the Lease, and return whether we lead. Server errors are only logged."""
         started = self.clock()
         try:
-            won = await self._claim()
+            async with asyncio.timeout(self.terms.deadline / 2):  # slower attempts could not keep the Lease
+                won = await self._claim()
         except Conflict:
             won = False
+        except TimeoutError:
+            _log.warning("cannot reach the lease", lease=str(self.key), error="no response in time")
+            self.client.close_idle_connections()
+            return self.leading
         except MoorageError as error:
             _log.warning("cannot reach the lease", lease=str(self.key), error=str(error))
             return self.leading
@@ -140,15 +157,24 @@ class Election:
             return True
         spec = lease.get("spec") or {}
         holder = spec.get("holderIdentity") or ""
-        if holder and holder != self.identity and not self._is_old(spec):
+        is_ours = holder == self.identity
+        if self._is_renewing and not is_ours:  # another replica has led meanwhile, so only a new term may follow
             return False
-        claimed = {**lease, "spec": self._spec(spec, taken=holder != self.identity)}
+        if holder and not is_ours and not self._is_old(spec):
+            return False
+
+        claimed = {**lease, "spec": self._spec(spec, taken=not is_ours)}
         await self.client.replace(LEASES, self._with_version(claimed))
+
+        if not self._is_renewing:
+            was_released = not holder
+            self.has_late_requests = not was_released or _LATE_REQUESTS in annotations_of(lease)
         return True
 
     def _with_version(self, lease: JsonObject) -> JsonObject:
         metadata = lease["metadata"]
         published = {**annotations_of(lease), _VERSION: __version__, _VERSION_OF: self.identity}
+        published.pop(_LATE_REQUESTS, None)  # while the Lease is held, a successor expects them anyway
         return {**lease, "metadata": {**metadata, "annotations": published}}
 
     def _is_old(self, spec: JsonObject) -> bool:

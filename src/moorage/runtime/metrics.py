@@ -72,6 +72,12 @@ class Metrics:
             "counter", "rest_client_requests", "Requests to the API server per code.", "code", "method", "host"
         )
         self.leading = factory.gauge("leader_election_master_status", "1 while this process is the leader.", "name")
+        self.watch_failures = factory.counter(
+            "moorage_watch_failures",
+            "Lists and watches of the API server that failed, by cause: silent or error.",
+            "resource",
+            "cause",
+        )
         self.events_dropped = factory.counter(
             "moorage_events_dropped", "Events that were not written, by cause.", "cause"
         )
@@ -99,6 +105,9 @@ class Metrics:
         self.health.set((kind, *key_of(obj)), 1, health.verdict.value, health.reason)
         if held := held_change_of(obj):
             self.held.set((kind, *key_of(obj)), 1, held.cause)
+
+    def count_watch_failure(self, resource: str, cause: str) -> None:
+        self.watch_failures.labels(resource, cause).inc()
 
     def drop_status(self, kind: str, obj: JsonObject) -> None:
         self.health.drop((kind, *key_of(obj)))

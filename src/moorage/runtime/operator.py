@@ -1,7 +1,7 @@
 """Run the caches, controllers, webhooks and leader election of one operator process.
 
 Every replica fills its caches, so that admission can check for conflicts and a new leader starts warm. Only the leader
-runs controllers.
+runs controllers, and it lists everything again first, because its watches may have fallen behind.
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+import structlog
 from aiohttp import web
 
 from moorage.core.addresses import Network
-from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.http.resolver import ServiceResolver
 from moorage.http.sessions import Sessions
 from moorage.kube.client import Client
@@ -45,6 +46,8 @@ from .webhook.handler import serve
 from .webhook.review import Handler, Webhooks
 from .webhook.server import AdmissionServer, CertificateSource, Files
 from .webhook_trust import TrustCheck
+
+_log = structlog.get_logger("moorage.operator")
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,6 +132,8 @@ class Operator:
     def __post_init__(self) -> None:
         self._election = self._candidate(self.options.leadership)
         self._reflectors = {rt: self._reflector(rt) for rt in self._cached_types()}
+        for rt, reflector in self._reflectors.items():
+            reflector.on_failure = partial(self.metrics.count_watch_failure, rt.group_resource)
         for spec in self.specs:
             for index in spec.indices:
                 self._reflectors[index.resource].add_index(index.name, index.values, declared=index.declared)
@@ -137,14 +142,19 @@ class Operator:
                 conflict_keys = partial(_conflict_keys, item.meets)
                 self._reflectors[item.kind.resource].add_index(_CONFLICT_INDEX, conflict_keys, declared=True)
         self.cache = Caches(self._reflectors)
-        resolver = ServiceResolver(self._cluster_ip) if self.options.local else None
-        http = Sessions(resolver=resolver, fence=self._may_write, allowed=self.options.allowed)
-        client = self.client.fenced(self._leads, self._left)
-        probes = Prober(self.options.probe_interval)
         self.ctx = ReconcileContext(
-            client, self.cache, http, local=self.options.local, leading=self._may_write, probes=probes
+            self.client.fenced(self._leads, self._left),
+            self.cache,
+            self._sessions(),
+            local=self.options.local,
+            leading=self._may_write,
+            probes=Prober(self.options.probe_interval),
         )
         self.client.observe(self.metrics.client_observer(self.client.connection.server.partition("//")[2]))
+
+    def _sessions(self) -> Sessions:
+        resolver = ServiceResolver(self._cluster_ip) if self.options.local else None
+        return Sessions(resolver=resolver, fence=self._may_write, allowed=self.options.allowed)
 
     def _cached_types(self) -> Iterable[ResourceType]:
         for spec in self.specs:
@@ -207,7 +217,7 @@ class Operator:
         """
         self._stop = stop
         async with contextlib.AsyncExitStack() as stack:
-            stack.push_async_callback(self.ctx.http.close)
+            stack.push_async_callback(lambda: self.ctx.http.close())  # each term has its own
             for listener in self._listeners():
                 await listener.start()
                 stack.push_async_callback(listener.stop)
@@ -236,23 +246,58 @@ class Operator:
             await self._work(stop.wait())
             return
 
-        gauge = self.metrics.leading.labels(self._election.key.name)
-        gauge.set(0)
-        try:
-            while not stop.is_set():
-                await first_of(stop.wait(), self._election.acquire())
-                if self._election.leading:
-                    gauge.set(1)
-                    await self._term(self._election, stop)
-                    gauge.set(0)
-        finally:
-            lapse = asyncio.sleep(self._election.left())  # an expired Lease needs no release
-            await first_of(self._election.release(), lapse)
+        election = self._election
+        self.metrics.leading.labels(election.key.name).set(0)
+        while not stop.is_set():
+            try:
+                await first_of(stop.wait(), election.acquire())
+                if election.leading:
+                    await self._term(election, stop)
+            finally:
+                lapse = asyncio.sleep(election.left())  # an expired Lease needs no release
+                await first_of(election.release(), lapse)
+
+            head_start = asyncio.sleep(2 * election.terms.retry)  # for a replica that works better
+            await first_of(stop.wait(), head_start)
 
     async def _term(self, election: Election, stop: asyncio.Event) -> None:
         """Lead for one term, renewing the Lease until the last reconcile has finished."""
-        async with background(election.hold(), "lease", endless=False) as holding:
-            await self._work(first_of(stop.wait(), asyncio.shield(holding)))
+        gauge = self.metrics.leading.labels(election.key.name)
+
+        async with (
+            background(election.hold(), "lease", endless=False) as holding,
+            background(first_of(stop.wait(), asyncio.shield(holding)), "term", endless=False) as ended,
+        ):
+            if not await self._relist(ended):
+                return
+
+            gauge.set(1)
+            try:
+                await self._work(ended)
+            finally:
+                gauge.set(0)
+
+        # The controllers keep what they read from other servers with the sessions, and the next leader outdates it.
+        await self.ctx.http.close()
+        self.ctx.http = self._sessions()
+
+    async def _relist(self, term_ended: asyncio.Task[None]) -> bool:
+        """Make every cache at least as new as the Lease, and return whether that worked before the term ended.
+
+        An older cache could restore access that the previous leader removed.
+        """
+        self.client.close_idle_connections()
+
+        lists = asyncio.gather(*(reflector.relist() for reflector in self._reflectors.values()))
+        await first_of(lists, asyncio.shield(term_ended))
+        if term_ended.done():
+            await term_ended  # raises if the election failed
+            return False
+
+        failed = [rt.group_resource for rt, worked in zip(self._reflectors, lists.result(), strict=True) if not worked]
+        if failed:
+            _log.warning("releasing the lease, because a list failed", resources=failed)
+        return not failed
 
     async def _synced(self) -> None:
         for reflector in self._reflectors.values():
@@ -286,6 +331,8 @@ class Operator:
                 )
                 self.controllers[spec.name] = controller
                 controller.start()
+                if self._election is not None and self._election.has_late_requests:
+                    controller.expect_late_requests([key_of(obj) for obj in self.cache.list(spec.kind.resource)])
             self.working.set()
             try:
                 await until
@@ -293,6 +340,9 @@ class Operator:
                 self.working.clear()
                 grace = self.options.grace if self._election is None or self._election.leading else 0.0
                 await asyncio.gather(*(item.stop(grace) for item in self.controllers.values()))
+                has_late_requests = await self.ctx.late_requests.stop()
+                if self._election is not None:
+                    self._election.has_late_requests = has_late_requests
                 self.ctx.probes.stop()
                 await clusters.close()
                 await recorder.drain()

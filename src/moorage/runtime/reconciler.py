@@ -29,6 +29,7 @@ from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Inval
 from .clusters.deletion import ABANDON_AFTER, gives_up, sweep
 from .clusters.placement import REMOTE_CHILDREN, UNAVAILABLE, Placement, Unavailable
 from .diff import merge_patch, pruned
+from .late_requests import AWAITING_LATE_REQUESTS, LATE_REQUEST_BOUND
 from .lazy_cache import LazyReflector, NotLoaded
 from .parsing import describe
 from .spec import ControllerSpec, Event, Finalized, Report, State, Watch
@@ -180,11 +181,16 @@ class Reconciler:
         return Stalled(UNPARSEABLE, message)
 
     async def _report_not_ready(self, obj: JsonObject, reason: str, message: str) -> None:
+        changed = await self._write_not_ready(obj, reason, message)
+        self._record_events(obj, (Event("Warning", reason, message),), changed=changed)
+
+    async def _write_not_ready(self, obj: JsonObject, reason: str, message: str) -> bool:
+        """Set Ready to False, and return whether the status changed."""
         stored = conditions.from_wire(status_of(obj).get("conditions"))
         others = [item for item in stored if item.type != "Ready"]
         report = Report((*others, conditions.false("Ready", reason, message)), held=held_change_of(obj))
         patch, _ = await self._write_status(obj, report)
-        self._record_events(obj, (Event("Warning", reason, message),), changed=bool(patch))
+        return bool(patch)
 
     def _blocked_by_another(self, obj: JsonObject, error: ValidationError) -> Outcome:
         message = f"a related resource cannot be parsed ({describe(error)}); correct the one that reports {UNPARSEABLE}"
@@ -276,6 +282,7 @@ class Reconciler:
             await self._report_not_ready(obj, PAUSED, paused)
             return Waiting(PAUSED, paused, after=_PAUSE_POLL)
 
+        may_be_overtaken = self._expects_late_request(key)
         state = await self.spec.observe(shared, key)
         if state is None:
             return Done()
@@ -285,16 +292,32 @@ class Reconciler:
             decision, state = await self._apply_plans(ctx, state)
         finally:
             ctx.locks.release_all()
+
         if isinstance(decision, Finalized):
             self._record_events(obj, decision.events, changed=True)
+            if may_be_overtaken or self._expects_late_request(key):
+                return await self._await_late_requests(obj)
             await self._without_finalizer(obj)
             return Done()
+
         report = self.spec.report(state, decision)
         patch, stored = await self._write_status(obj, report)
         self._record_events(
             obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0
         )
         return decision
+
+    def _expects_late_request(self, key: Key) -> bool:
+        return self.ctx.late_requests.may_arrive(self.spec.kind.resource, key)
+
+    async def _await_late_requests(self, obj: JsonObject) -> Outcome:
+        """Keep the finalizer, because nothing else would delete what a late request creates."""
+        message = (
+            f"the cleanup is done, and the deletion finishes within {LATE_REQUEST_BOUND:.0f} seconds: a"
+            " request that got no response, or that a previous leader sent, could still undo it"
+        )
+        await self._write_not_ready(obj, AWAITING_LATE_REQUESTS, message)
+        return Waiting(AWAITING_LATE_REQUESTS, message)
 
     async def _apply_plans(self, ctx: ReconcileContext, state: State) -> tuple[Outcome | Finalized, State]:
         spec = cast("ControllerSpec[State, Any]", self.spec)

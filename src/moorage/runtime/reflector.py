@@ -19,7 +19,9 @@ from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.kube.client import Client, follow
 from moorage.kube.errors import ApiError, ConnectionFailed, Expired, NotFound
-from moorage.kube.watch import WatchEvent, scope
+from moorage.kube.watch import WatchEvent, WatchSilent, scope
+
+from .tasks import first_of
 
 Listener = Callable[[JsonObject | None, JsonObject | None], None]
 """Called with (old, new); None marks an addition or a deletion. It must not block."""
@@ -32,6 +34,8 @@ class Reflector:
         self.resource = resource
         self.synced = asyncio.Event()
         self.backoff = Backoff(base=0.2, cap=30.0, jitter=0.5)
+        self.on_failure: Callable[[str], None] = lambda _cause: None
+        """Called with "silent" or "error" whenever the cache may have fallen behind."""
         self._client = client
         self._scope = scope(resource, namespace, labels=labels)
         self._objects: dict[Key, JsonObject] = {}
@@ -40,6 +44,8 @@ class Reflector:
         self._listeners: list[Listener] = []
         self._watched_version = 0
         self._gone: dict[Key, str] = {}
+        self._relist_requested = asyncio.Event()
+        self._relisted: asyncio.Future[bool] | None = None
 
     @property
     def namespace(self) -> str:
@@ -102,29 +108,52 @@ class Reflector:
 
     async def run(self) -> None:
         """List and watch until cancelled. A type whose CRD is not installed counts as synced and empty."""
+        while True:
+            self._relist_requested.clear()
+            await first_of(self._list_and_watch(self._relisted), self._relist_requested.wait())
+
+    async def relist(self) -> bool:
+        """Interrupt `run` to list again, and return whether that worked. The cache is then as new as this call."""
+        self._relisted = asyncio.get_running_loop().create_future()
+        self._relist_requested.set()
+        return await self._relisted
+
+    async def _list_and_watch(self, relisted: asyncio.Future[bool] | None) -> None:
+        """`relisted` receives the outcome of the first list."""
         failures = 0
         while True:
             try:
                 since = await self._list()
+                _resolve(relisted, succeeded=True)
                 failures = 0
-                async with aclosing(follow(self._client, self._scope, since, on_error=self._log_error)) as events:
+                async with aclosing(follow(self._client, self._scope, since, on_error=self._report)) as events:
                     async for event in events:
                         self._take(event)
             except Expired as error:
                 _log.info("watch expired, listing again", resource=self.resource.group_resource, why=error.message)
             except NotFound as error:
                 failures += 1
-                if not self.synced.is_set() and await self._is_absent():
-                    self.synced.set()
-                self._log_error(error)
+                if await self._is_absent():
+                    self._clear()
+                    _resolve(relisted, succeeded=True)
+                    self._log_error(error)
+                else:
+                    self._report(error)
             except (ApiError, ConnectionFailed) as error:
-                self._log_error(error)
+                self._report(error)
                 failures += 1
             except Exception:  # noqa: BLE001  an unexpected response must not stop the reflector
                 _log.exception("bug in a reflector", resource=self.resource.group_resource)
                 failures += 1
 
+            _resolve(relisted, succeeded=False)
             await asyncio.sleep(self.backoff.delay(failures, random.random()))  # noqa: S311
+
+    def _clear(self) -> None:
+        """Count as synced and empty. The objects may have been deleted with their CRD while the watch was down."""
+        for key in tuple(self._objects):
+            self._remove(key)
+        self.synced.set()
 
     async def _is_absent(self) -> bool:
         """Ask discovery whether the type is missing, because a 404 could come from a proxy."""
@@ -141,6 +170,10 @@ class Reflector:
             return not any(item.get("name") == self.resource.plural for item in served["resources"])
         except (ApiError, ConnectionFailed, KeyError, TypeError):
             return False
+
+    def _report(self, error: Exception) -> None:
+        self._log_error(error)
+        self.on_failure("silent" if isinstance(error, WatchSilent) else "error")
 
     def _log_error(self, error: Exception) -> None:
         _log.warning("cannot watch", resource=self.resource.group_resource, error=str(error))
@@ -260,6 +293,12 @@ class _Index:
                 del self._keys[value]
         for value in after - before:
             self._keys.setdefault(value, {})[key] = None
+
+
+def _resolve(relisted: asyncio.Future[bool] | None, *, succeeded: bool) -> None:
+    """Set the outcome, unless nobody waits for it or it is set already."""
+    if relisted is not None and not relisted.done():
+        relisted.set_result(succeeded)
 
 
 def _slim(obj: JsonObject) -> JsonObject:

@@ -186,6 +186,8 @@ class ControllerSpec(Generic[State, Plan]):
         server: names the remote server that an object shares with others, so that one that hangs cannot take
             every worker.
         reconcile_probes: whether an object's reconcile runs checks itself, and so must repeat at every probe interval.
+        forget_reads: drops what the controller remembers of an object's state on a remote server. Set it if the
+            controller writes to one, so that it repairs the effect of late requests (see `late_requests`).
     """
 
     name: str
@@ -205,3 +207,4 @@ class ControllerSpec(Generic[State, Plan]):
     paused_with: Callable[[JsonObject, Caches], Iterable[JsonObject | None]] = lambda _obj, _caches: ()
     server: Callable[[JsonObject, Caches], str] = lambda _obj, _caches: ""
     reconcile_probes: Callable[[JsonObject], bool] = lambda _obj: False
+    forget_reads: Callable[[ReconcileContext, JsonObject], None] | None = None

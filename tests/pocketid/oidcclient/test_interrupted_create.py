@@ -62,10 +62,15 @@ async def test_retain_policy_keeps_the_client(tenant_env: Harness) -> None:
     assert tenant_env.fake.journal.lines() == []
 
 
-@pytest.mark.parametrize("spec", [{}, {"clientID": "wiki-app"}], ids=["generated", "declared"])
-async def test_client_of_uncertain_ownership_is_kept_and_reported(tenant_env: Harness, spec: JsonObject) -> None:
-    """Trusted namespaces create clients without an ownership marker."""
-    await create_unanswered(tenant_env, KEY, **spec)
+async def test_derived_id_proves_ownership_in_a_trusted_namespace(tenant_env: Harness) -> None:
+    await create_unanswered(tenant_env, KEY)
+    await delete_resource(tenant_env, KEY)
+    assert tenant_env.fake.store.clients == {}
+
+
+async def test_client_of_uncertain_ownership_is_kept_and_reported(tenant_env: Harness) -> None:
+    """Trusted namespaces create a client with a declared ID without an ownership marker."""
+    await create_unanswered(tenant_env, KEY, clientID="wiki-app")
     await delete_resource(tenant_env, KEY)
     (id,) = tenant_env.fake.store.clients
     (message,) = events(tenant_env, "ClientOrphaned")

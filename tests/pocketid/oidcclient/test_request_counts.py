@@ -76,8 +76,9 @@ async def test_first_convergence_takes_three_requests_plus_one_per_feature(env: 
         assert (await env.ready_status())[0] == "True/Reconciled"
         assert len(unshared_requests(env)) <= 3 + extra, unshared_requests(env)
         stored = {} if name == "no stored secret" else {("POST", "secrets"): 1}
+        statuses = 2 if "apiAccess" in spec else 1  # the first grant is recorded before it is sent
         assert kubernetes_writes(env) == {
-            ("PATCH", "pocketidoidcclients"): 1, ("PATCH", "pocketidoidcclients/status"): 1, **stored,
+            ("PATCH", "pocketidoidcclients"): 1, ("PATCH", "pocketidoidcclients/status"): statuses, **stored,
         }  # fmt: skip
 
 

@@ -32,5 +32,6 @@ CONTROLLER: Final[ControllerSpec[Observed, Write]] = ControllerSpec(
     report=report,
     watches=(Watch(SECRETS, by_index(KIND.resource, _BY_SECRET.name, lambda secret: str(key_of(secret)))),),
     indices=(_BY_SECRET, BY_MARKER),
+    forget_reads=lambda _ctx, _service: None,  # every reconcile reads the client again
     rounds=4,
 )

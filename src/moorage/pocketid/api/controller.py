@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.kube.resources import SECRETS
+from moorage.pocketid.lifecycle.client_factory import expire_lists
 from moorage.pocketid.lifecycle.report import with_ready_metric
 from moorage.pocketid.lifecycle.watches import (
     api_refs,
@@ -32,6 +33,7 @@ CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
     kind=KIND,
     finalizer=FINALIZER,
     server=instance_of,
+    forget_reads=expire_lists,
     observe=observe,
     decide=decide,
     apply=apply,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Final
+from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 from moorage.core import conditions
@@ -123,8 +123,12 @@ class ServerCache:
             if now < since + UNSUPPORTED_TTL or version is None or version.supports(feature) is not Support.YES
         }
 
+    @property
+    def listings(self) -> tuple[Listing[Any], ...]:
+        return self.clients, self.groups, self.apis, self.users
+
     def evict(self) -> None:
-        for listing in (self.clients, self.groups, self.apis, self.users):
+        for listing in self.listings:
             listing.evict()
 
     def reserve(self, claim: str, uid: str, key: Key) -> None:
@@ -282,6 +286,14 @@ def _certificate(ctx: ReconcileContext, instance: JsonObject) -> bytes | None:
 
 def server_cache(ctx: ReconcileContext, url: str) -> ServerCache:
     return _caches(ctx).of(url)
+
+
+def expire_lists(ctx: ReconcileContext, resource: JsonObject) -> None:
+    """Make the next reconciles fetch the lists of a resource's server again."""
+    url = (status_of(resource).get("instance") or {}).get("url")
+    if url:
+        for listing in server_cache(ctx, url).listings:
+            listing.expire()
 
 
 def prune_caches(ctx: ReconcileContext) -> None:

@@ -12,6 +12,7 @@ from moorage.core.conditions import ready_reason
 from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
+from moorage.pocketid.lifecycle.client_factory import expire_lists
 from moorage.pocketid.lifecycle.watches import (
     api_refs,
     client_refs,
@@ -107,6 +108,7 @@ CONTROLLER: Final[ControllerSpec[ClientState, Plan]] = ControllerSpec(
     kind=KIND,
     finalizer=FINALIZER,
     server=instance_of,
+    forget_reads=expire_lists,
     observe=observe,
     decide=decide,
     apply=apply,

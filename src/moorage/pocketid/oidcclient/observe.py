@@ -39,6 +39,8 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     client = KIND.parse(obj)
     binding = bind_instance(ctx, client)
     state = ClientState(client, settings(), ctx.now(), binding, annotations=client.metadata.annotations)
+    if ctx.late_requests.may_arrive(KIND.resource, key):
+        state = replace(state, expects_late_request=True)
 
     instance = binding.info
     remote = binding.client

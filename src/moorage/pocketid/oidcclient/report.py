@@ -307,9 +307,12 @@ def _logo(state: ClientState, side: Side, names: tuple[str, str]) -> JsonObject:
 
 
 def _scim(state: ClientState) -> JsonObject:
-    """Clear the generation after a failed write, which may still have created a provider."""
+    """Clear the generation after a failed write, which may still have created a provider.
+
+    While a late request may create one, no generation is accounted for, so the provider is looked up again.
+    """
     scim = state.scim
-    generation = state.client.metadata.generation
+    generation = 0 if state.expects_late_request else state.client.metadata.generation
     if not scim.queried:
         return {}
     return {
@@ -329,6 +332,9 @@ def _apis(state: ClientState) -> JsonObject:
         own = []
     permissions = {id for item in own for id in item.access.user_delegated_permissions | item.access.client_permissions}
     unanswered = {plan.api_id for plan in state.done if isinstance(plan, SetGrant) and plan.part in state.failures}
+    if state.expects_late_request:
+        unanswered.update(state.client.status.managed_apis or ())
+
     return {
         "managedAPIs": sorted({item.api.id for item in own} | unanswered) or None,
         "managedAPIPermissionIDs": sorted(permissions) or None,

@@ -242,6 +242,7 @@ class ClientState:
         replaced: the recorded client was deleted and another has its ID.
         done: plans attempted in this reconcile.
         other_clients: REST clients for `registrations`.
+        expects_late_request: an unanswered request may still restore a grant or a SCIM provider.
     """
 
     client: PocketIDOIDCClient
@@ -278,6 +279,7 @@ class ClientState:
     failures: Mapping[Part, Failure] = field(default_factory=dict)
     events: tuple[Event, ...] = ()
     other_clients: Mapping[Key, PocketID] = field(default_factory=dict, repr=False, compare=False)
+    expects_late_request: bool = False
 
     @property
     def key(self) -> Key:

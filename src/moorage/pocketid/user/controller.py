@@ -7,6 +7,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import SECRETS
+from moorage.pocketid.lifecycle.client_factory import expire_lists
 from moorage.pocketid.lifecycle.report import with_ready_metric
 from moorage.pocketid.lifecycle.watches import instance_of, instance_watch, own_key, reference_index
 from moorage.pocketid.types.user import FINALIZER, KIND
@@ -47,6 +48,7 @@ CONTROLLER: Final[ControllerSpec[UserState, Plan]] = ControllerSpec(
     finalizer=FINALIZER,
     inherited_finalizers=(GROUP_FINALIZER,),  # pocket-id-operator puts it on every member of a group
     server=instance_of,
+    forget_reads=expire_lists,
     observe=observe,
     decide=decide,
     apply=apply,

@@ -208,6 +208,17 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
 )
 
 
+def removed_access_stays_removed(state: UserState) -> Decision[Plan]:
+    """Disable or demote a user who is about to be retained, if a late request has undone that."""
+    user = state.owned
+    if user is None or not state.retains or state.lookup_failure or reject_static_key_owner(state):
+        return None
+
+    spec = state.resource.spec
+    has_regained_access = (spec.disabled and not user.disabled) or (user.is_admin and not spec.admin)
+    return settings_are_current(state) if has_regained_access and not denial_reason(state) else None
+
+
 def retain_user(state: UserState) -> Decision[Plan]:
     """Keep the user, which is the default, and report keys that could not be revoked."""
     if not state.retains:
@@ -230,6 +241,7 @@ DELETION: Final[tuple[Rule[UserState, Plan], ...]] = (
     finalize_if_absent,
     retain_by_instance,
     revoke_all_keys,
+    removed_access_stays_removed,
     retain_user,
     delete_external,
 )

@@ -61,6 +61,8 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
 
     if state.resource.metadata.deletion_timestamp:
         search = _search(ctx, client, lambda user: user.id == state.desired_id)
+        if state.expects_late_request and state.retains and state.known_id is not None:
+            return await refetch(await find(ctx, state, search), search)
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
 
     if state.values is None and state.known_id is None:
@@ -73,6 +75,7 @@ def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
     state = UserState(
         user, bind_instance(ctx, user), settings().resync, now=ctx.now(), pending_mark=user.status.pending_api_key_mark
     )
+    state = replace(state, expects_late_request=ctx.late_requests.may_arrive(KIND.resource, user.key))
     return _with_secrets(ctx, with_recorded_id(state, user.status.user_id, EXTERNAL_KIND))
 
 

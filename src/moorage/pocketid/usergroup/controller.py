@@ -9,6 +9,7 @@ from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
+from moorage.pocketid.lifecycle.client_factory import expire_lists
 from moorage.pocketid.lifecycle.report import with_ready_metric
 from moorage.pocketid.lifecycle.watches import (
     client_refs,
@@ -75,6 +76,7 @@ CONTROLLER: Final[ControllerSpec[GroupState, Plan]] = ControllerSpec(
     kind=KIND,
     finalizer=FINALIZER,
     server=instance_of,
+    forget_reads=expire_lists,
     observe=observe,
     decide=decide,
     apply=apply,

@@ -49,6 +49,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
     state = GroupState(
         group, binding, settings().resync, referring=referring_clients(ctx, binding, BY_NAMED_GROUP, key)
     )
+    state = replace(state, expects_late_request=ctx.late_requests.may_arrive(KIND.resource, key))
     state = with_recorded_id(state, group.status.group_id, EXTERNAL_KIND)
     if binding.client is None or not binding.ready:
         return state

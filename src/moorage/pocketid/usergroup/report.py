@@ -48,8 +48,11 @@ def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
     group = state.found
     stored = state.resource.status
     assert group is not None
+
     narrowed = isinstance(outcome, Done) or (outcome.reason in _AFTER_MEMBERS and not state.unresolved_refs)
-    settled = state.managed_members & state.members if narrowed else state.managed_members
+    removals_are_final = narrowed and not state.expects_late_request
+    settled = state.managed_members & state.members if removals_are_final else state.managed_members
+
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
     return {

@@ -96,6 +96,7 @@ class BackendState(ABC):
         other_kind_exists: the referenced Keystone is missing, and an ExternalKeystone has its name.
         awaits_file_release: the ExternalKeystone has yet to record that this released backend's files stay.
         lineage: the tag by which a successor recognizes the domain; None in mode Adopt.
+        expects_late_request: an unanswered request may still grant a role, so a revoked one stays recorded.
     """
 
     declared: KeystoneIdentityBackend
@@ -118,6 +119,7 @@ class BackendState(ABC):
     other_kind_exists: bool = False
     awaits_file_release: bool = False
     lineage: Lineage | None = None
+    expects_late_request: bool = False
 
     creates_groups: ClassVar[bool]
     teardown_failure: ClassVar[str]

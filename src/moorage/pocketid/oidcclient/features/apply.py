@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Final, TypeAlias
 
+from moorage.core.meta import status_of
 from moorage.pocketid.lifecycle.client_factory import NarrowedGrant, server_cache
 from moorage.pocketid.oidcclient.plans import (
     CreateScim,
@@ -19,6 +20,7 @@ from moorage.pocketid.oidcclient.plans import (
 )
 from moorage.pocketid.oidcclient.state import ClientState, Found
 from moorage.pocketid.rest.client import Access, Api, Grant, LogoRefused, NotFound, PocketID
+from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
@@ -59,7 +61,10 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
             left = await remote.get_oidc_client_scim_service_provider(id)
             event = Event("Normal", "ScimProviderDeleted", f"deleted the SCIM provider {provider}")
             return replace(state, scim=replace(state.scim, provider=left)).with_events(event)
-        case SetGrant() | RemoveGrant():
+        case SetGrant(api_id):
+            await _record_first_grant(ctx, state, api_id)
+            return await _grant(ctx, state, remote, plan)
+        case RemoveGrant():
             return await _grant(ctx, state, remote, plan)
 
 
@@ -88,6 +93,17 @@ def _logo(state: ClientState, side: str, url: str | None) -> ClientState:
     return replace(
         state, lookup=replace(found, client=client, dirty=True), applied_logos={**state.applied_logos, side: url}
     )
+
+
+async def _record_first_grant(ctx: ReconcileContext, state: ClientState, api_id: str) -> None:
+    """Record a grant before it is sent. Otherwise it would stay if `apiAccess` were removed after a crash."""
+    stored = ctx.cache.get(KIND.resource, state.key)
+    if stored is None or status_of(stored).get("managedAPIs"):
+        return
+
+    precondition = {"resourceVersion": stored["metadata"]["resourceVersion"]}
+    patch = {"metadata": precondition, "status": {"managedAPIs": [api_id]}}
+    await ctx.patch(KIND.resource, state.key, patch, subresource="status")
 
 
 def _first_grant(state: ClientState, api_id: str) -> Grant:

@@ -11,6 +11,7 @@ from uuid import UUID, uuid5
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid.client_settings import SETTINGS
+from moorage.pocketid.oidcclient.credentials.render import stored_client_id
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client, nfc
@@ -109,8 +110,18 @@ def create_body(state: ClientState) -> JsonObject:
     body = {"callbackURLs": [], "logoutCallbackURLs": [], **managed_fields(state), "name": initial_name(state)}
     if state.groups.restricted is None:
         body["isGroupRestricted"] = True
-    id = state.client.spec.client_id or own_id(state)
-    return body | ({"id": id} if id else {})
+
+    assert state.instance is not None, "decide plans nothing without an instance"
+    return body | {"id": state.client.spec.client_id or own_id(state) or next_id(state, state.instance.key)}
+
+
+def next_id(state: ClientState, instance: Key) -> str:
+    """Derive the ID of the next client to create, so that a late request cannot create a second one.
+
+    It depends on the previous ID, because a client that replaces a deleted one must not inherit its ID.
+    """
+    previous = stored_client_id(state.client, state.credentials.live) or state.client.status.client_id or ""
+    return str(uuid5(_ID_NAMESPACE, f"{state.client.metadata.uid} {instance} after {previous}"))
 
 
 def own_id(state: ClientState) -> str | None:

@@ -20,7 +20,7 @@ from moorage.pocketid.rest.errors import SHORTEST_WAIT
 from moorage.runtime.rules import Unknown
 
 from .authorization import is_proven, was_replaced
-from .desired import derived_id, has_ownership_marker, own_id
+from .desired import derived_id, has_ownership_marker, next_id, own_id
 
 MAX_AGE_FOR_NAME_LOOKUP: Final = 10.0
 """Seconds. Kept short because a name missing from the list triggers a create."""
@@ -135,8 +135,8 @@ async def find_at_instance(
     by_id = await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, MAX_AGE_FOR_NAME_LOOKUP)
     listed = by_id.values()
 
-    derived = derived_id(state.client.metadata.uid, key)
-    ours = (item for item in listed if item.id == derived or has_ownership_marker(state, item))
+    derived = (derived_id(state.client.metadata.uid, key), next_id(state, key))
+    ours = (item for item in listed if item.id in derived or has_ownership_marker(state, item))
     at = registration.key if registration is not None else None
     if (found := next((item for item in ours if state.claimed(item.id, at) is None), None)) is not None:
         return Found(found) if found.whole else Found(await fetch(remote, cache, found.id), fresh=True)
