@@ -2,7 +2,10 @@
 
 import os
 import random
+from collections import defaultdict
+from itertools import permutations
 from types import SimpleNamespace
+from weakref import WeakSet
 
 import pytest
 from dogpile.cache.api import NO_VALUE, CachedValue
@@ -23,7 +26,10 @@ KEY = "token"
 
 
 class Server:
-    """Stands in for the connection to one server. `errors` are raised by its next calls."""
+    """Stands in for the connection to one server. `errors` are raised by its next calls.
+
+    After `move`, the open connection is silent. As in pymemcache, an error closes it, and the next call reconnects.
+    """
 
     def __init__(self):
         self.entries = {}
@@ -31,13 +37,27 @@ class Server:
         self.is_down = False
         self.delay = 0
         self.calls = 0
+        self.connections = 0
+        self._is_open = False
+        self._is_stranded = False
+
+    def move(self):
+        self._is_stranded = self._is_open
+
+    def close(self):
+        self._is_open = self._is_stranded = False
 
     def _receive(self):
         self.calls += 1
         replicated_cache.time.now += self.delay
-        if self.is_down:
+        self.connections += not self._is_open
+        self._is_open = True
+
+        if self.is_down or self._is_stranded:
+            self.close()
             raise TimeoutError
         if self.errors:
+            self.close()
             raise self.errors.pop(0)
 
     def get(self, key):
@@ -60,6 +80,7 @@ def clock(monkeypatch):
     monkeypatch.setattr(replicated_cache, "time", clock)
     monkeypatch.setattr(replicated_cache, "_failed_at", {})
     monkeypatch.setattr(replicated_cache, "_slow", {})
+    monkeypatch.setattr(replicated_cache, "_current_connections", defaultdict(WeakSet))
     servers_of.cache_clear()
     return clock
 
@@ -187,6 +208,18 @@ def test_server_that_was_slower_long_ago_does_not_hide_a_slow_one(clock):
     assert second.entries == {KEY: version(2)}
 
 
+@pytest.mark.parametrize(("silent", "slow"), list(permutations(range(3), 2)))
+def test_slow_server_is_preferred_to_a_silent_one(silent, slow):
+    cache, servers = cache_on(3)
+    servers[silent].is_down = True
+    servers[slow].delay = SLOW
+    cache.set(KEY, version(1))
+
+    cache.set(KEY, version(2))
+
+    assert (cache.get(KEY), servers[silent].calls) == (version(2), 1)
+
+
 @pytest.mark.parametrize("count", [1, 2])
 def test_slow_server_is_used_if_every_read_needs_it(count):
     cache, (first, *_) = cache_on(count)
@@ -253,6 +286,45 @@ def test_restarted_server_is_reconnected(error):
     cache.set(KEY, version(1))
 
     assert cache.get(KEY) == version(1)
+
+
+@pytest.mark.parametrize("count", [1, 2, 3])
+def test_write_survives_a_move_of_every_server(count):
+    cache, servers = cache_on(count)
+    cache.set(KEY, version(1))
+    for server in servers:
+        server.move()
+
+    cache.delete(KEY)
+
+    assert cache.get(KEY) is NO_VALUE
+
+
+def test_write_gives_up_after_two_attempts_at_each_silent_server():
+    cache, (first, second, third) = cache_on(3)
+    first.is_down = second.is_down = True
+
+    with pytest.raises(ServerLost):
+        cache.delete(KEY)
+
+    assert (first.calls, second.calls, third.calls) == (2, 2, 1)
+
+
+def test_failure_in_one_region_replaces_the_connections_of_the_others(clock):
+    region, (connection, *_) = cache_on(3)
+    other_region, other_connections = cache_on(3)
+    region.delete(KEY)
+    other_region.delete(KEY)
+    connection.move()
+    other_connections[0].move()
+    region.delete(KEY)
+
+    clock.now += RETRY_AFTER
+    other_region.set(KEY, version(1))
+    other_region.set(KEY, version(2))
+
+    assert [server.entries for server in other_connections] == [{KEY: version(2)}] * 3
+    assert [server.connections for server in other_connections] == [2, 1, 1]
 
 
 def test_value_that_a_server_refuses_removes_its_predecessor():

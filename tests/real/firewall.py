@@ -39,6 +39,10 @@ class Firewall:
         share = f"numgen random mod 100 < {loss_percent}" if loss_percent < 100 else ""
         _nft(f"add rule inet {self._table} cuts {connections} {direction.value} {share} drop")
 
+    def unplug(self, address):
+        """Drop every packet to an IPv4 address, as if its machine were gone."""
+        _nft(f"add rule inet {self._table} cuts ip daddr {address} drop")
+
     def heal(self):
         """Remove every cut of this firewall."""
         _nft(f"flush chain inet {self._table} cuts")

@@ -166,13 +166,14 @@ def keystone(
     longest: int = 600,
     public: Path | None = None,
     packages: Path | None = None,
+    hosts: Path | None = None,
     **environment: str,
 ) -> Iterator[Keystone]:
     """Serve a Keystone from `folder`. Put domain files in `<folder>/etc/domains` first, or call `reload`.
 
     `longest` is the request timeout in seconds. `public` is a CA directory that replaces the image's. `conf` adds lines
     to keystone.conf, including section headers. Files that they name belong in `<folder>/etc`. `packages` is a
-    directory with another release of Keystone and its dependencies.
+    directory with another release of Keystone and its dependencies. `hosts` is a file that replaces /etc/hosts.
     """
     folder.mkdir(parents=True, exist_ok=True)
     root, port = image(packages), free_port()
@@ -190,6 +191,8 @@ def keystone(
     ]
     if public is not None:
         bwrap += ["--ro-bind", str(public), "/etc/ssl/certs"]
+    if hosts is not None:
+        bwrap += ["--ro-bind", str(hosts), "/etc/hosts"]
     for name, value in environment.items():
         bwrap += ["--setenv", name, value]
     command = Command("keystone", [*bwrap, *uwsgi], folder)

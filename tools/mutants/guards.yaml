@@ -154,11 +154,7 @@ moorage_auth/middleware/filter.py:
 
 # The replicated cache
 moorage/openstack/scripts/replicated_cache.py:
-  tests: [tests/openstack/test_replicated_cache.py]
-  equivalent:
-    - reason: The avoided servers come last, so the others would be skipped too.
-      mutants:
-        - "ReplicatedBackend._write: continue -> break"
+  tests: [tests/openstack/test_replicated_cache.py, tests/openstack/test_cache_connections.py]
 
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:

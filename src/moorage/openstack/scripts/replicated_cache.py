@@ -18,10 +18,14 @@ from __future__ import annotations
 import logging
 import math
 import os
+import socket
+import struct
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
+from weakref import WeakSet
 
 from dogpile.cache import register_backend
 from dogpile.cache.api import NO_VALUE
@@ -41,6 +45,8 @@ _log = logging.getLogger("moorage.cache")
 _failed_at: dict[str, float] = {}
 _slow: dict[str, SlowReply] = {}
 """The slowest recent reply, by its server. It has one entry at most, because a busy worker finds every server slow."""
+_current_connections: defaultdict[str, WeakSet[Any]] = defaultdict(WeakSet)
+"""The connections that were opened since their server last failed. Each region has its own in each thread."""
 
 
 class SlowReply(NamedTuple):
@@ -50,6 +56,21 @@ class SlowReply(NamedTuple):
 
 class ServerLost(ConnectionError):
     pass
+
+
+class ResettingSockets:
+    """The module `socket`, except that closing a socket resets its connection.
+
+    After an orderly close, the kernel keeps retransmitting a write that timed out, which could then undo a deletion.
+    """
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(socket, name)
+
+    def socket(self, *arguments: Any) -> Any:
+        created = socket.socket(*arguments)
+        created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # on, for zero seconds
+        return created
 
 
 @lru_cache(maxsize=4096)
@@ -67,8 +88,13 @@ def read_quorum(servers: tuple[str, ...]) -> int:
     return len(servers) // 2 + 1
 
 
-def is_avoided(server: str) -> bool:
-    return time.monotonic() < _failed_at.get(server, -math.inf) + RETRY_AFTER or is_slow(server)
+def by_preference(servers: Iterable[str]) -> list[str]:
+    """Put the healthy servers first, then a slow one, and those that have failed last."""
+    return sorted(servers, key=lambda server: (has_failed(server), is_slow(server)))
+
+
+def has_failed(server: str) -> bool:
+    return time.monotonic() < _failed_at.get(server, -math.inf) + RETRY_AFTER
 
 
 def is_slow(server: str) -> bool:
@@ -110,14 +136,15 @@ class ReplicatedBackend(PyMemcacheBackend):
         client = super()._create_client()
         for connection in client.clients.values():
             connection.connect_timeout = connection.timeout = self._timeout
+            connection.socket_module = ResettingSockets()
         return client
 
     def get(self, key: str) -> Any:
         servers = servers_of(key, tuple(self.client.clients))
 
         copies = []
-        for server in servers:
-            if is_avoided(server):
+        for server in by_preference(servers):
+            if has_failed(server):
                 continue
             try:
                 copy = self._call(server, lambda connection: connection.get(key))
@@ -157,12 +184,17 @@ class ReplicatedBackend(PyMemcacheBackend):
             self.delete(key)
 
     def _write(self, key: str, command: Callable[[Any], object]) -> None:
-        """Raise ServerLost if the servers that missed the write are enough for a read."""
+        """Raise ServerLost if the servers that missed the write are enough for a read.
+
+        A server that the write needs gets a second attempt, because a new connection finds one that has moved.
+        """
         servers = servers_of(key, tuple(self.client.clients))
 
         missed = list(servers)
-        for server in sorted(servers, key=is_avoided):
-            if is_avoided(server) and len(missed) < read_quorum(servers):
+        for server in by_preference(servers) * 2:
+            is_needed = len(missed) >= read_quorum(servers)
+            is_avoided = has_failed(server) or is_slow(server)
+            if server not in missed or (is_avoided and not is_needed):
                 continue
             try:
                 self._call(server, command)
@@ -175,6 +207,10 @@ class ReplicatedBackend(PyMemcacheBackend):
 
     def _call(self, server: str, command: Callable[[Any], object]) -> Any:
         connection = self.client.clients[server]
+        if connection not in _current_connections[server]:  # it may lead to the server's former address
+            connection.close()
+            _current_connections[server].add(connection)
+
         started = time.monotonic()
         try:
             try:
@@ -184,6 +220,7 @@ class ReplicatedBackend(PyMemcacheBackend):
         except Exception as error:  # a full server replies with an error, and another program with anything
             _log.warning("cache server %s failed: %r", server, error)
             _failed_at[server] = time.monotonic()
+            _current_connections[server].clear()
             raise ServerLost(server) from error
 
         _failed_at.pop(server, None)

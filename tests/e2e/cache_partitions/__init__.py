@@ -1,0 +1,1 @@
+"""Keystone's cache on three memcached servers, while nftables drops real packets."""
