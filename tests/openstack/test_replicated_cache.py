@@ -224,10 +224,11 @@ def test_slow_server_is_preferred_to_a_silent_one(silent, slow):
 def test_slow_server_is_used_if_every_read_needs_it(count):
     cache, (first, *_) = cache_on(count)
     first.delay = SLOW
-
     cache.set(KEY, version(1))
 
-    assert cache.get(KEY) == version(1)
+    cache.set(KEY, version(2))
+
+    assert cache.get(KEY) == version(2)
 
 
 @pytest.mark.parametrize(("written", "is_believed"), [(9, False), (10, False), (11, True)])
@@ -267,6 +268,15 @@ def test_failed_server_is_avoided_for_a_while(clock):
     assert first.entries == {KEY: version(3)}
 
 
+def test_read_misses_instead_of_waiting_for_servers_that_have_failed():
+    cache, (first, second, _) = cache_on(3)
+    cache.set(KEY, version(1))
+    first.is_down = second.is_down = True
+
+    assert cache.get_multi([KEY, KEY]) == [NO_VALUE, NO_VALUE]
+    assert (first.calls, second.calls) == (2, 2)
+
+
 def test_avoided_server_is_tried_when_a_write_needs_it():
     cache, (first, second, _) = cache_on(3)
     first.errors = [TimeoutError()]
@@ -288,11 +298,11 @@ def test_restarted_server_is_reconnected(error):
     assert cache.get(KEY) == version(1)
 
 
-@pytest.mark.parametrize("count", [1, 2, 3])
-def test_write_survives_a_move_of_every_server(count):
+@pytest.mark.parametrize(("count", "moved"), [(1, 1), (2, 2), (3, 2), (3, 3)])
+def test_write_finds_servers_that_have_moved(count, moved):
     cache, servers = cache_on(count)
     cache.set(KEY, version(1))
-    for server in servers:
+    for server in servers[-moved:]:
         server.move()
 
     cache.delete(KEY)

@@ -155,6 +155,13 @@ moorage_auth/middleware/filter.py:
 # The replicated cache
 moorage/openstack/scripts/replicated_cache.py:
   tests: [tests/openstack/test_replicated_cache.py, tests/openstack/test_cache_connections.py]
+  equivalent:
+    - reason: The servers that have failed come last, so the others would be skipped too.
+      mutants:
+        - "ReplicatedBackend.get: continue -> break"
+    - reason: Any value but zero turns the option on.
+      mutants:
+        - "ResettingSockets.socket: created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0)) -> created.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 2, 0))"
 
 # Client secret rotation
 moorage/pocketid/oidcclient/credentials/steps.py:

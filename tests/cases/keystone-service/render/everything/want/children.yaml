@@ -115,7 +115,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-1b941738
+          name: keystone-config-a00d5a59
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -334,7 +334,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-1b941738
+  name: keystone-config-a00d5a59
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -375,7 +375,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: db794bcc2b926b2e
+    moorage.internal/template-hash: 3b75d597fd858095
 spec:
   backoffLimit: 4
   template:
@@ -398,7 +398,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-1b941738
+          name: keystone-config-a00d5a59
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -505,7 +505,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: '9750675008394648'
+    moorage.internal/template-hash: 178c3c534d83d81e
 spec:
   backoffLimit: 4
   template:
@@ -528,7 +528,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-1b941738
+          name: keystone-config-a00d5a59
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -672,7 +672,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-1b941738
+              name: keystone-config-a00d5a59
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

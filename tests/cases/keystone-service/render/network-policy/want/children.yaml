@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-469f7789
+          name: keystone-config-30eb2491
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -351,7 +351,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-469f7789
+  name: keystone-config-30eb2491
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -413,7 +413,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: bfa8c42ef8aa264f
+    moorage.internal/template-hash: 91475aa3b4986038
 spec:
   backoffLimit: 4
   template:
@@ -435,7 +435,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-469f7789
+          name: keystone-config-30eb2491
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -550,7 +550,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
-    moorage.internal/template-hash: 246a19e668b79714
+    moorage.internal/template-hash: ff68810ffe9ff2a5
 spec:
   backoffLimit: 4
   template:
@@ -572,7 +572,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-469f7789
+          name: keystone-config-30eb2491
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -780,7 +780,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-469f7789
+              name: keystone-config-30eb2491
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

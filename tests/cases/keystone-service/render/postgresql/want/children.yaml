@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-852e32f7
+          name: keystone-config-b6826f0f
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -344,7 +344,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-852e32f7
+  name: keystone-config-b6826f0f
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -383,7 +383,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4e0d38f29dca5c5b
-    moorage.internal/template-hash: d94d2707094b887f
+    moorage.internal/template-hash: 83a5937e1c91b746
 spec:
   backoffLimit: 4
   template:
@@ -405,7 +405,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-852e32f7
+          name: keystone-config-b6826f0f
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -520,7 +520,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: ba881242d2a91781
-    moorage.internal/template-hash: 8af6c4f01eb89021
+    moorage.internal/template-hash: 2ba2e78677502d16
 spec:
   backoffLimit: 4
   template:
@@ -542,7 +542,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-852e32f7
+          name: keystone-config-b6826f0f
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -693,7 +693,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-852e32f7
+              name: keystone-config-b6826f0f
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7a3e1c04
+          name: keystone-config-39350ab1
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -344,7 +344,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-7a3e1c04
+  name: keystone-config-39350ab1
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -383,7 +383,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: c704487b6120048a
+    moorage.internal/template-hash: 8c5511313209fa7d
 spec:
   backoffLimit: 4
   template:
@@ -405,7 +405,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7a3e1c04
+          name: keystone-config-39350ab1
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -520,7 +520,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 27a12c8a3ab28e29
-    moorage.internal/template-hash: b2ca5e725a748690
+    moorage.internal/template-hash: 7b56e7a208896a58
 spec:
   backoffLimit: 4
   template:
@@ -542,7 +542,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7a3e1c04
+          name: keystone-config-39350ab1
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -693,7 +693,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-7a3e1c04
+              name: keystone-config-39350ab1
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys
