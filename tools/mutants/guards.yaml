@@ -36,6 +36,25 @@ moorage/keystone/backend/reconcile/federation/group_gate.py:
 moorage/openstack/identity/administrators.py:
   tests: [tests/keystone/offboarding/test_guards.py, tests/keystone/test_successors.py]
 
+# Terms and late requests
+moorage/runtime/late_requests.py:
+  tests: [tests/runtime/test_late_requests.py]
+moorage/runtime/operator.py:
+  tests: [tests/runtime/test_takeover.py]
+  functions: [Operator._relist]
+moorage/runtime/reflector.py:
+  tests: [tests/runtime/test_takeover.py]
+  functions: [Reflector.relist, Reflector._clear, _resolve]
+moorage/runtime/lease.py:
+  tests: [tests/runtime/test_late_requests.py, tests/runtime/test_lease.py]
+  functions: [Election._claim]
+moorage/http/client.py:
+  tests: [tests/runtime/test_late_requests.py]
+  functions: [Server._attempt]
+moorage/pocketid/user/decide.py:
+  tests: [tests/pocketid/lifecycle/test_retained_user.py]
+  functions: [removed_access_stays_removed]
+
 # SQL accounts
 moorage/openstack/sql_account.py:
   tests: [tests/openstack/test_account_choice.py]

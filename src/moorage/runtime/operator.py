@@ -267,8 +267,10 @@ class Operator:
         async with (
             background(election.hold(), "lease", endless=False) as holding,
             background(first_of(stop.wait(), asyncio.shield(holding)), "term", endless=False) as ended,
+            background(self._relist(), "relist", endless=False) as relisted,
         ):
-            if not await self._relist(ended):
+            await first_of(asyncio.shield(relisted), asyncio.shield(ended))
+            if ended.done() or not relisted.result():
                 return
 
             gauge.set(1)
@@ -281,20 +283,15 @@ class Operator:
         await self.ctx.http.close()
         self.ctx.http = self._sessions()
 
-    async def _relist(self, term_ended: asyncio.Task[None]) -> bool:
-        """Make every cache at least as new as the Lease, and return whether that worked before the term ended.
+    async def _relist(self) -> bool:
+        """Make every cache at least as new as the Lease, and return whether that worked.
 
         An older cache could restore access that the previous leader removed.
         """
         self.client.close_idle_connections()
 
-        lists = asyncio.gather(*(reflector.relist() for reflector in self._reflectors.values()))
-        await first_of(lists, asyncio.shield(term_ended))
-        if term_ended.done():
-            await term_ended  # raises if the election failed
-            return False
-
-        failed = [rt.group_resource for rt, worked in zip(self._reflectors, lists.result(), strict=True) if not worked]
+        results = await asyncio.gather(*(reflector.relist() for reflector in self._reflectors.values()))
+        failed = [rt.group_resource for rt, worked in zip(self._reflectors, results, strict=True) if not worked]
         if failed:
             _log.warning("releasing the lease, because a list failed", resources=failed)
         return not failed

@@ -5,19 +5,20 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Coroutine
-from typing import Any
+from typing import Any, TypeVar
 
 import structlog
 
 from moorage.supervision import spawn
 
+T = TypeVar("T")
 _log = structlog.get_logger("moorage.operator")
 
 
 @contextlib.asynccontextmanager
 async def background(
-    work: Coroutine[Any, Any, None], name: str, *, endless: bool = True
-) -> AsyncIterator[asyncio.Task[None]]:
+    work: Coroutine[Any, Any, T], name: str, *, endless: bool = True
+) -> AsyncIterator[asyncio.Task[T]]:
     """Run a task for the duration of a block. An `endless` task that returns is logged as a bug.
 
     Either wrap `work` in `restarting`, or await the task so that its failure ends the block.
@@ -32,7 +33,7 @@ async def background(
         await asyncio.gather(task, return_exceptions=True)
 
 
-def _ended(task: asyncio.Task[None]) -> None:
+def _ended(task: asyncio.Task[Any]) -> None:
     if not task.cancelled() and task.exception() is None:
         _log.error("a background task ended", task=task.get_name())
 

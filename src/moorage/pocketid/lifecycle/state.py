@@ -83,7 +83,6 @@ class ExternalResourceState(Generic[R, S]):
         referring: non-terminating clients that reference the resource.
         conflict: describes another resource that owns the object.
         failed, tried: plans that failed or succeeded in this reconcile.
-        expects_late_request: an unanswered request may still undo a removal.
     """
 
     resource: R
@@ -101,7 +100,6 @@ class ExternalResourceState(Generic[R, S]):
     failed: tuple[tuple[Any, RequestFailure], ...] = ()
     tried: tuple[Any, ...] = ()
     events: tuple[Event, ...] = ()
-    expects_late_request: bool = False
 
     @property
     def owned(self) -> S | None:

@@ -27,6 +27,7 @@ from moorage.pocketid.rest.client import STATIC_KEY_OWNER, PocketID, PocketIDErr
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.user import DATA_SUFFIX, KIND, PocketIDUser, Value
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.late_requests import AWAITING_LATE_REQUESTS
 from moorage.runtime.spec import Finalized
 
 from .authorization import denial_reason, was_created_here
@@ -61,7 +62,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
 
     if state.resource.metadata.deletion_timestamp:
         search = _search(ctx, client, lambda user: user.id == state.desired_id)
-        if state.expects_late_request and state.retains and state.known_id is not None:
+        if state.retains and state.known_id is not None and _may_have_been_overtaken(ctx, state):
             return await refetch(await find(ctx, state, search), search)
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
 
@@ -70,12 +71,17 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
     return await _observe_server(ctx, state, client)
 
 
+def _may_have_been_overtaken(ctx: ReconcileContext, state: UserState) -> bool:
+    """Whether a late request may arrive, or the deletion has been waiting for one."""
+    has_waited = any(item.reason == AWAITING_LATE_REQUESTS for item in state.resource.status.conditions)
+    return has_waited or ctx.late_requests.may_arrive(KIND.resource, state.resource.key)
+
+
 def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
     user = KIND.parse(obj)
     state = UserState(
         user, bind_instance(ctx, user), settings().resync, now=ctx.now(), pending_mark=user.status.pending_api_key_mark
     )
-    state = replace(state, expects_late_request=ctx.late_requests.may_arrive(KIND.resource, user.key))
     return _with_secrets(ctx, with_recorded_id(state, user.status.user_id, EXTERNAL_KIND))
 
 

@@ -56,6 +56,7 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
         unresolved_refs: a `userRefs` entry is unresolved. It could be any member, so none is removed.
         clients: IDs of the listed clients.
         unresolved_clients: entries of that list that restrict no client.
+        expects_late_request: an unanswered request may still add a member, so a removed one stays recorded.
     """
 
     members: frozenset[str] = frozenset()
@@ -64,6 +65,7 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
     unresolved_refs: bool = False
     clients: tuple[str, ...] = ()
     unresolved_clients: tuple[Unresolved, ...] = ()
+    expects_late_request: bool = False
 
     @cached_property
     def name(self) -> str:
