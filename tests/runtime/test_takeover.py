@@ -23,7 +23,7 @@ from moorage.runtime.reflector import Reflector
 from moorage.runtime.tasks import background
 
 from .conftest import find, served
-from .widget import CONTROLLER, KIND, WIDGETS, observe, widget
+from .widget import CONTROLLER, FINALIZER, KIND, WIDGETS, observe, widget
 
 pytestmark = pytest.mark.slow
 NEVER = Backoff(base=600, cap=600)
@@ -63,8 +63,9 @@ async def foreign_term(client):
 
 
 async def grant(client):
-    await client.create(WIDGETS, widget("edited", "admin"))
-    await client.create(WIDGETS, widget("deleted", "admin"))
+    """Create Widgets that have their finalizer, because adding it would reveal a stale cache."""
+    for name in ("edited", "deleted"):
+        await client.create(WIDGETS, widget(name, "admin", finalizers=[FINALIZER]))
 
 
 async def revoke(client):
@@ -135,7 +136,7 @@ async def is_gone(client):
 
 
 async def test_objects_of_a_deleted_crd_leave_the_cache(client, relay):
-    await grant(client)
+    await client.create(WIDGETS, widget("w"))
     async with Client(through(relay, client)) as far:
         reflector = Reflector(far, WIDGETS)
         async with background(reflector.run(), "reflector"):

@@ -41,16 +41,16 @@ moorage/runtime/late_requests.py:
   tests: [tests/runtime/test_late_requests.py]
 moorage/runtime/operator.py:
   tests: [tests/runtime/test_takeover.py]
-  functions: [Operator._relist]
+  functions: [_relist]
 moorage/runtime/reflector.py:
   tests: [tests/runtime/test_takeover.py]
-  functions: [Reflector.relist, Reflector._clear, _resolve]
+  functions: [relist, _clear, _resolve]
 moorage/runtime/lease.py:
   tests: [tests/runtime/test_late_requests.py, tests/runtime/test_lease.py]
-  functions: [Election._claim]
+  functions: [_claim]
 moorage/http/client.py:
   tests: [tests/runtime/test_late_requests.py]
-  functions: [Server._attempt]
+  functions: [_attempt]
 moorage/pocketid/user/decide.py:
   tests: [tests/pocketid/lifecycle/test_retained_user.py]
   functions: [removed_access_stays_removed]

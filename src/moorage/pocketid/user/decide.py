@@ -211,12 +211,13 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
 def removed_access_stays_removed(state: UserState) -> Decision[Plan]:
     """Disable or demote a user who is about to be retained, if a late request has undone that."""
     user = state.owned
-    if user is None or not state.retains or state.lookup_failure or reject_static_key_owner(state):
+    if user is None or state.lookup_failure or reject_static_key_owner(state) or denial_reason(state):
         return None
 
     spec = state.resource.spec
-    has_regained_access = (spec.disabled and not user.disabled) or (user.is_admin and not spec.admin)
-    return settings_are_current(state) if has_regained_access and not denial_reason(state) else None
+    was_enabled = spec.disabled and not user.disabled
+    was_promoted = user.is_admin and not spec.admin
+    return settings_are_current(state) if was_enabled or was_promoted else None
 
 
 def retain_user(state: UserState) -> Decision[Plan]:
