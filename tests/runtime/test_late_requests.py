@@ -85,6 +85,7 @@ async def test_stop_ends_the_comparisons_and_reports_them():
     late.expect(WIDGETS, [A], compared.append)
 
     assert await late.stop()
+    assert not [task for task in asyncio.all_tasks() if task.get_name().startswith("late-requests")]
     await timer.advance(90)
     assert compared == []
     assert not late.may_arrive(WIDGETS, A)

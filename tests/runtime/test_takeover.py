@@ -169,6 +169,28 @@ async def test_replica_whose_list_fails_lets_another_lead(client, monkeypatch):
     assert seen == []
 
 
+async def test_term_that_ends_during_the_list_starts_no_controller(client, monkeypatch):
+    listing = asyncio.Event()
+
+    async def hanging(_scope):
+        listing.set()
+        await asyncio.Future()
+        yield
+
+    async with AsyncExitStack() as stack:
+        async with foreign_term(client):
+            standby = await stack.enter_async_context(replica(client, [CONTROLLER]))
+            monkeypatch.setattr(client, "pages", hanging)
+
+        await listing.wait()
+        async with foreign_term(client):
+            await until(lambda: standby.operator.ctx.client.time_left() < 0)
+            assert not standby.operator.controllers
+            monkeypatch.undo()
+
+        await until(standby.leads)
+
+
 async def test_list_that_began_before_the_request_does_not_count(client, monkeypatch):
     pages = client.pages
     first_response = asyncio.Event()

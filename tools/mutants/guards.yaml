@@ -39,6 +39,10 @@ moorage/openstack/identity/administrators.py:
 # Terms and late requests
 moorage/runtime/late_requests.py:
   tests: [tests/runtime/test_late_requests.py]
+  equivalent:
+    - reason: It only frees the memory of a finished task.
+      mutants:
+        - "LateRequests.expect: task.add_done_callback(self._tasks.discard) -> pass"
 moorage/runtime/operator.py:
   tests: [tests/runtime/test_takeover.py]
   functions: [_relist]

@@ -31,14 +31,14 @@ async def writes_of_a_deletion(env, *, expects_late_request=True):
         ({"disabled": True}, {"disabled": False}, True),
         ({}, {"isAdmin": True}, True),
         ({}, {"firstName": "Other"}, False),
-        ({"firstName": "Ada", "admin": True, "disabled": True}, {"firstName": "Other"}, False),
+        ({"admin": True, "disabled": True}, {"firstName": "Other"}, False),
         ({"admin": True}, {"isAdmin": False}, False),
         ({}, {"disabled": True}, False),
     ],
     ids=str,
 )
 async def test_only_regained_access_is_repaired(env, spec, drift, is_repaired):
-    user = await create_ready(env, **{"firstName": "Ada", **spec})
+    user = await create_ready(env, firstName={"value": "Ada"}, **spec)
     user.settings |= drift
     assert await writes_of_a_deletion(env) == (["PUT"] if is_repaired else [])
 
