@@ -9,6 +9,8 @@ from aiohttp.test_utils import RawTestServer
 from tests.delegation.harness import RecordingProxy, running_service
 from tests.real.delegation.cloud import running_cloud
 
+from moorage.delegation.clock import KeystoneClock
+
 
 @pytest.fixture(scope="session")
 def shared_cloud(tmp_path_factory):
@@ -57,6 +59,7 @@ async def service(start):
 
 
 @pytest.fixture
-def advance(time_machine):
-    """Move the service's clock forward. Keystone's stays where it is."""
+def advance(time_machine, monkeypatch):
+    """Let time pass for the service. Keystone's clock stays where it is, so the service must not compare the two."""
+    monkeypatch.setattr(KeystoneClock, "leads", lambda _: [(0, 0)])
     return lambda seconds: time_machine.move_to(time.time() + seconds, tick=True)

@@ -22,6 +22,8 @@ class StaticKeystone(Keystone):
 
     def __init__(self):
         super().__init__(client=None, timeout=1)
+        if hasattr(self, "clock"):  # older releases, which also use this class, have none
+            self.clock.leads = lambda: [(0, 0)]
         self.live = {"member", "reader"}
         self.implied = {"admin": frozenset({"member"}), "member": frozenset({"reader"})}
 

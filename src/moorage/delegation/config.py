@@ -351,7 +351,8 @@ class MetricsInterface(Section):
     """Listener for `/metrics`, `/healthz` and `/readyz`."""
     peers: Annotated[tuple[ListenAddress, ...], _COMMA_SEPARATED] = ()
     """This listener of the other nodes, as HOST:PORT. A name may stand for several nodes, including this one. A node
-    that has lost the store or Keystone fails `/readyz/node` only while one of them is healthy."""
+    that has lost the store or Keystone, or whose clock is wrong, fails `/readyz/node` only while one of them is
+    healthy."""
 
 
 class KeystoneOptions(Section):

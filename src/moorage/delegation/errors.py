@@ -47,6 +47,15 @@ class StoreRolledBack(Unavailable):
             self.detail += f". Reported by {', '.join(reporters)}"
 
 
+class WrongClock(Unavailable):
+    """This node's clock differs from Keystone's, which is `lead` seconds ahead."""
+
+    def __init__(self, lead: float) -> None:
+        difference = f"{abs(lead):.0f} seconds {'behind' if lead > 0 else 'ahead of'}"
+        super().__init__("the clock", f"this node's clock is {difference} Keystone's. Synchronize the clocks of both")
+        self.what = self.detail
+
+
 def invalid_request(message: str) -> ApiError:
     return ApiError(400, "invalid_request", message)
 

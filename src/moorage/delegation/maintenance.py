@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from typing import Final
+
+import structlog
 
 from .api.application import report_failure
 from .audit.nodes import register_node
@@ -21,12 +22,14 @@ from .tokens.rotation import rotate_old_keys
 
 _INTERVAL: Final = 45
 """Shorter than the lifetime of the cached role inference rules, so that redemptions do not have to read them."""
+_log = structlog.get_logger(__name__)
 
 
 async def maintain(ctx: Context, *, trust_clock: bool = True) -> None:
     """Run every step once. A failed step does not stop the others."""
-    steps = [_follow_master_key, _refresh_implied_roles, register_node, _finish_client_deletions]
-    if trust_clock:  # what these expire does not come back when the clock is corrected
+    steps = [_check_clock, _follow_master_key, _refresh_implied_roles, register_node, _finish_client_deletions]
+    # What the following steps expire does not come back when the clock is corrected.
+    if trust_clock and ctx.keystone.clock.is_confirmed():
         steps += [
             _delete_expired_keys,
             disable_expired,
@@ -60,6 +63,12 @@ async def _check_readiness(ctx: Context) -> None:
         ctx.bundles.check()
 
 
+async def _check_clock(ctx: Context) -> None:
+    await ctx.keystone.recheck_clock()
+    if not ctx.keystone.clock.is_confirmed():
+        _log.warning("keystone_clocks_differ", detail="nothing expires until they agree")
+
+
 async def _follow_master_key(ctx: Context) -> None:
     await ctx.master_key.follow(ctx.store)
 
@@ -69,7 +78,7 @@ async def _refresh_implied_roles(ctx: Context) -> None:
 
 
 async def _delete_expired_keys(ctx: Context) -> None:
-    await delete_expired(ctx.store, time.time())
+    await delete_expired(ctx.store, ctx.keystone.clock.earliest())  # a slower node may still need them
 
 
 async def _finish_client_deletions(ctx: Context) -> None:

@@ -51,6 +51,7 @@ async def run(config: Config) -> None:
         try:
             await check_account(ctx.keystone.client)
             await ctx.keystone.implied_roles.refresh()
+            ctx.keystone.clock.check()
         except Unavailable as error:
             report_failure(error, "start")  # start anyway: offline validators need the JWKS during an outage
 
@@ -133,6 +134,11 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
         await check_account(ctx.keystone.client)
         LoginWait(config.delegation.audit_directory).check()
         passed("Keystone account")
+
+        ctx.keystone.clock.check()
+        if not ctx.keystone.clock.is_confirmed():
+            warn("keystone.auth_url: the clocks of its servers differ, so nothing expires. Synchronize them")
+
         for optional_read in (ctx.keystone.endpoint_filter, ctx.keystone.groups):
             if warning := await optional_read.warning():
                 warn(warning)

@@ -29,7 +29,8 @@ async def liveness(_ctx: Context, _request: web.Request) -> web.Response:
 
 
 async def readiness(ctx: Context, _request: web.Request) -> web.Response:
-    """Succeed while the store, the audit log and the trust bundle are usable. A Keystone outage does not count."""
+    """Succeed while the store, the audit log, the trust bundle and the clock are usable, even if Keystone is down."""
+    ctx.keystone.clock.check()
     await ctx.rollback.check()
     await ctx.master_key.follow(ctx.store)
     await ctx.writability.check()

@@ -81,6 +81,7 @@ async def confirm_rotation(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def _keyring(ctx: Context, request: web.Request) -> Keyring:
+    ctx.keystone.clock.check()  # this needs no login, because offline validators need the keys while Keystone is down
     keyring = await ctx.keys.get(request.match_info["domain_id"])
     if keyring is None:
         raise not_found("signing key")

@@ -97,6 +97,7 @@ async def revoke_operations(ctx: Context, request: web.Request) -> web.Response:
 
 async def _authenticate_client(ctx: Context, request: web.Request, form: Form) -> AuthenticatedClient | None:
     """Return None if the request has no SVID."""
+    await ctx.keystone.check_clock()
     spiffe_id = peer_svid(request)
     assertion = form.client_assertion()
     claimed_id = form.optional("client_id")

@@ -66,6 +66,7 @@ async def authenticate_assertion(
     if ctx.bundles is None:
         raise invalid_client()
 
+    await ctx.keystone.check_clock()
     audiences = ctx.config.api_urls() if domain_id is None else ctx.config.token_urls(domain_id)
     assertion = await verify_assertion(text, audiences, ctx.bundles, ctx.bundles.options, time.time())
     service = await authenticate_svid(ctx, assertion.spiffe_id, "private_key_jwt", domain_id, claimed_id)

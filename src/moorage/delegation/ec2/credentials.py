@@ -119,6 +119,7 @@ async def redeem_credential(ctx: Context, request: JsonObject, verify: Verifier)
         raise refused()
     owner = secret_owner(credential.access, credential.service_grant_id)
     secret = ctx.master_key.decrypt(credential.encrypted_secret, owner)
+    await ctx.keystone.check_clock()
     if not verify(request, secret.decode(), time.time()):
         raise refused()
     try:

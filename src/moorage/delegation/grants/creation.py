@@ -43,6 +43,7 @@ async def create_grant(
     rules.check_not_delegated(caller, ctx.config.delegation)
     rules.check_target(caller, request.project_id, ctx.config.delegation)
     grantee, policy = await _find_grantee(ctx, caller, request)
+    await ctx.keystone.check_clock()
     now = utcnow()
     limits = await _expiry_limits(ctx, caller, grantee, policy, now)
     expires_at = rules.choose_expiry(request.expires_at, limits, now)

@@ -39,6 +39,7 @@ class _Reading(NamedTuple):
 
 async def granted_access(ctx: Context, grant: Grant, ceiling: Collection[str]) -> Access | Refusal:
     """Return the grantor's live access, reduced to what the grant confers. Pause or disable the grant if it is lost."""
+    await ctx.keystone.check_clock()
     if refusal := check_record(grant, time.time()):
         if refusal.disable_as and grant.enabled:
             await disable(ctx, grant, refusal.disable_as)
@@ -137,6 +138,7 @@ async def preview_access(ctx: Context, grant: Grant) -> Access | Refusal:
 
 async def is_orphaned(ctx: Context, grant: Grant) -> bool:
     """Whether a workload's grant can never work again, or its grantor has left the project."""
+    await ctx.keystone.check_clock()
     if check_record(grant, time.time()):
         return True
 
@@ -195,6 +197,7 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
 
     If Keystone cannot read a user, check the others before raising Unavailable.
     """
+    await ctx.keystone.check_clock()
     results: dict[object, _Reading] = {}
     failures: dict[str, Unavailable] = {}
     async for grant in grants:

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import ssl
+import time
 import uuid
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 import structlog
 
 from moorage.core.errors import InputError
 from moorage.core.secret import SecretText, whitespace_hint
 from moorage.delegation import metrics
+from moorage.delegation.clock import KeystoneClock
 from moorage.delegation.config import KeystoneOptions, read_secret
 from moorage.delegation.errors import Unavailable
 from moorage.delegation.models import utcnow
@@ -21,7 +23,7 @@ from moorage.http.client import Calls
 from moorage.http.tls import client_context
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, Unauthorized
-from moorage.openstack.identity.requests import member, quoted
+from moorage.openstack.identity.requests import Response, member, quoted
 from moorage.openstack.identity.tokens import Token
 
 from .login_wait import LoginWait
@@ -62,6 +64,8 @@ def tls_context(options: KeystoneOptions) -> ssl.SSLContext | None:
 class Account(Identity):
     """A client that reads the password file before each login, so that the password can change while it runs."""
 
+    _LOGIN_HEADERS = (("Connection", "close"),)  # so that a load balancer does not show only one Keystone's clock
+
     def __init__(self, options: KeystoneOptions, http: Calls) -> None:
         self._path = options.password_file
         # No domain scope: Keystone shows a domain reader no roles in other domains, which looks like role loss.
@@ -81,11 +85,21 @@ class Account(Identity):
         self._retry_at: dict[SecretText, datetime] = {}
         self._can_be_locked = True
         self.login_wait: LoginWait | None = None
+        self.clock = KeystoneClock()
 
     async def read_lockout_exemption(self) -> None:
         user_id = (await self._token()).grounds[0]
         user = member(await self.call("GET", f"/users/{quoted(user_id)}"), "user")
         self._can_be_locked = not (user.get("options") or {}).get("ignore_lockout_failure_attempts")
+
+    async def _send(self, method: str, path: str, **options: Any) -> Response:
+        """Read Keystone's clock from each token that it issues."""
+        sent_at = time.monotonic()
+        response = await super()._send(method, path, **options)
+        if response.status == 201:
+            with suppress(LookupError, TypeError, ValueError):
+                self.clock.record(datetime.fromisoformat(response.body["token"]["issued_at"]).timestamp(), sent_at)
+        return response
 
     async def _log_in(self) -> Token:
         """Try the file's password, then the last accepted one, since the file may change before Keystone does."""

@@ -16,12 +16,14 @@ from typing import Final, NamedTuple, TypeVar
 
 from pydantic import ValidationError
 
-from moorage.delegation.errors import UNKNOWN_DOMAIN, ApiError, Unavailable, describe
+from moorage.delegation.clock import KeystoneClock
+from moorage.delegation.errors import UNKNOWN_DOMAIN, ApiError, Unavailable, WrongClock, describe
 from moorage.delegation.models import Record
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, NotFound
 from moorage.openstack.identity.requests import quoted
 
+from .account import Account
 from .disabled_projects import MAX_LENGTH, DisabledProjects
 from .groups import Groups
 from .models import (
@@ -61,6 +63,7 @@ class _Assignments(NamedTuple):
 class Keystone:
     def __init__(self, client: Identity, timeout: float) -> None:
         self.client = client
+        self.clock = client.clock if isinstance(client, Account) else KeystoneClock()
         self._timeout = timeout
         self._reads = SharedReads()
         self._disabled = DisabledProjects(self._disabled_projects)
@@ -72,6 +75,22 @@ class Keystone:
         self.endpoint_filter = EndpointFilter(client, self._request)
         self.groups = Groups(client, self._request)
         self.projects = Projects(client, self._request)
+
+    async def check_clock(self) -> None:
+        """Raise Unavailable unless this node's clock agrees with Keystone's. Only the first login needs a request."""
+        if not self.clock.leads():
+            async with self._request():
+                await self.client.own_token()
+        self.clock.check()
+
+    async def recheck_clock(self) -> None:
+        """Like `check_clock`, but log in again after a difference, because Keystone's clock may have been corrected."""
+        try:
+            await self.check_clock()
+        except WrongClock:
+            async with self._request():
+                await self.client.confirm_login(datetime.max.replace(tzinfo=UTC))
+            self.clock.check()
 
     async def access(self, subject: UserOnProject) -> Access:
         """Read a user's live access in four concurrent requests, or five if the project is in another domain.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import Annotated, Self
 
 from pydantic import Field, model_validator
@@ -54,7 +53,10 @@ async def revoke_operations(ctx: Context, caller: Caller, request: OperationRevo
     if request.client_id and await ctx.clients.get(request.client_id) is None:
         raise not_found("client_id: service")
     ctx.limiter.charge(("revoke", caller.user_id), ctx.default_limit)  # any audit ID is accepted, and takes up a key
-    now = max(int(time.time()), caller.issued_at)  # Keystone dates the tokens, and its clock may be ahead
+    await ctx.keystone.check_clock()
+    now = max(
+        int(ctx.keystone.clock.latest()), caller.issued_at
+    )  # Keystone dates the tokens, and its clock may be ahead
     revocation = ChainRevocation(
         user_id=user_id,
         root_jti=request.root_jti and await chain_revocations.login_of(ctx.store, user_id, request.root_jti),

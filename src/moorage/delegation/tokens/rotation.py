@@ -136,5 +136,6 @@ async def _change(
         details = {"old": key_status(old).model_dump(), "new": key_status(new).model_dump()}
         return Event(event_name, caller, domain_id, details | {"revoked_jtis": sorted(new.revoked_jtis)})
 
+    await ctx.keystone.check_clock()
     await ctx.audit.transact(ctx.store, prepare)
     return await ctx.keys.ensure(domain_id)

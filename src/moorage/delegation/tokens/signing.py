@@ -137,6 +137,7 @@ async def verify(ctx: Context, token: str, expiry_window: int = 0) -> Claims:
     if keyring is None:
         raise InvalidToken("not issued by this service")
 
+    await ctx.keystone.check_clock()
     now = time.time()
     try:
         signed = jws.extract_compact(token.encode())

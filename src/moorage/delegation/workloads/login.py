@@ -54,6 +54,7 @@ async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken
     if token is None:
         raise TokenRefused("the secret is not a JWT of an acceptable size with sub and kid")
 
+    await ctx.keystone.check_clock()
     if ctx.rollback.detected:
         await ctx.rollback.check()
     grants = await _accepting_grants(ctx, workload, token)

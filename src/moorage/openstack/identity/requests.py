@@ -34,7 +34,7 @@ _PAGINATED: Final = frozenset({"/domains", "/groups", "/projects", "/users"})
 
 
 @dataclass(frozen=True, slots=True)
-class _Response:
+class Response:
     status: int
     headers: Mapping[str, str]
     body: Any
@@ -45,6 +45,8 @@ class Caller:
 
     `tokens` is the process-wide token cache. `counted` receives each request's method, or `login`.
     """
+
+    _LOGIN_HEADERS: tuple[tuple[str, str], ...] = ()
 
     def __init__(
         self,
@@ -161,13 +163,13 @@ class Caller:
         params: list[tuple[str, str]] | None = None,
         body: JsonObject | None = None,
         subject: str = "",
-    ) -> _Response:
+    ) -> Response:
         kind = method if token else "login"
         self.calls[kind] += 1
         self._counted(kind)
 
         target = f"{path}?{urlencode(params)}" if params else path
-        headers = [("X-Auth-Token", token.text.reveal())] if token else []
+        headers = [("X-Auth-Token", token.text.reveal())] if token else [*self._LOGIN_HEADERS]
         if subject:
             # Without the second header, Keystone reports a token with access rules as unknown.
             headers += [("X-Subject-Token", subject), ("OpenStack-Identity-Access-Rules", "1")]
@@ -186,7 +188,7 @@ class Caller:
             where = host_port(server.host, server.port)
             raise _failure_type(error)(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
 
-        return _Response(response.status, response.headers, wire.loads_or_none(response.body))
+        return Response(response.status, response.headers, wire.loads_or_none(response.body))
 
     async def own_token(self) -> SecretText:
         return (await self._token()).text
@@ -265,7 +267,7 @@ def _owner_ids(token: JsonObject) -> tuple[str, ...]:
     return tuple(str(part["id"]) for part in parts if isinstance(part, dict) and part.get("id"))
 
 
-def _is_token_orphaned(token: Token, path: str, response: _Response) -> bool:
+def _is_token_orphaned(token: Token, path: str, response: Response) -> bool:
     """Detect the 404 that Keystone returns for any request once the token's own user or project is deleted."""
     return response.status == 404 and any(id in str(response.body) and id not in path for id in token.grounds)
 
