@@ -156,6 +156,31 @@ moorage/delegation/api/facade.py:
         - "validate_token: raise not_found('token') -> raise not_found('XXtokenXX')"
         - "validate_token: raise not_found('token') from None -> raise not_found('XXtokenXX') from None"
 
+# A delegation node that is cut off, or whose clock is wrong
+moorage/delegation/clock.py:
+  tests: [tests/delegation/test_wrong_clock.py]
+  functions: [record, leads, check, is_confirmed, earliest, latest, _is_tolerable]
+moorage/delegation/identity/keystone.py:
+  tests: [tests/delegation/test_wrong_clock.py]
+  functions: [check_clock, recheck_clock]
+moorage/delegation/peers.py:
+  tests: [tests/delegation/store/test_cut_off.py]
+moorage/delegation/api/health.py:
+  tests: [tests/delegation/store/test_cut_off.py]
+  functions: [_compare_with_peers]
+moorage/delegation/clients/operations.py:
+  tests: [tests/delegation/store/test_late_writes.py]
+  functions: [_change]
+moorage/delegation/grants/operations.py:
+  tests: [tests/delegation/store/test_late_writes.py]
+  functions: [_may_fence]
+moorage_auth/transport.py:
+  tests: [tests/delegation/integrations/test_failover.py]
+  functions: [is_node_failure, fail_over]
+moorage_auth/plugins/credentials.py:
+  tests: [tests/delegation/integrations/test_failover.py]
+  functions: [send]
+
 # Validation in the filter
 moorage_auth/middleware/claims.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]

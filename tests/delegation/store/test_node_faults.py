@@ -113,11 +113,9 @@ def cut_one_node_then_both(site, dependency):
         [used] = (number for number, count in enumerate(site.validations()) if count > before[number])
 
         network.cut(GROUPS[HOSTS[used]], site.ports[dependency])
-        started = time.monotonic()
         if dependency == "etcd":  # a node without Keystone would use up the JWT-SVID
             assert all(site.log_in_with_plugin() for _ in range(2))
         site.wait_for_haproxy(f"ready/node{used + 1} is DOWN")
-        print(f"{dependency}: HAProxy had removed the node after {time.monotonic() - started:.1f} s")
 
         assert [call(token) for _ in range(10)] == [503] + [200] * 9
         assert site.readiness("/readyz/node") == [503 if number == used else 200 for number in range(2)]
@@ -133,9 +131,7 @@ def cut_one_node_then_both(site, dependency):
             assert requests.get(f"{site.pool.url}/v4/oauth2/default/jwks").ok
 
         network.heal()
-        started = time.monotonic()
         poll(lambda: all(site.redeem(site.node_url(host)).ok for host in HOSTS), what="both nodes issue tokens")
-        print(f"{dependency}: both nodes issued tokens {time.monotonic() - started:.1f} s after the repair")
 
 
 @pytest.mark.parametrize("dependency", ["etcd", "Keystone"])
