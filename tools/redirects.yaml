@@ -4,6 +4,7 @@ concepts.md#how-an-api-accepts-a-delegated-token: reference/delegation-terms.md#
 concepts.md#keystone-or-externalkeystone: concepts.md#services-and-backends
 concepts.md#the-delegation-service: delegation/quick-start.md#how-a-grant-works
 delegation/kubernetes.md: delegation/helm.md
+delegation/storage.md#when-the-clock-steps: delegation/storage.md#when-a-clock-is-wrong
 guides/backup.md#on-kubernetes: guides/backup-kubernetes.md
 guides/backup.md#repair-cinders-volumes: guides/cinder-restore.md
 guides/backup.md#restore-them-before-the-operator: guides/backup-kubernetes.md#restore-them-before-the-operator

@@ -220,7 +220,8 @@ async def test_one_wrong_keystone_of_two_only_postpones_expiry(node, keystone, l
 
 async def test_a_node_resumes_once_keystones_clock_is_corrected(node, keystone):
     keystone.set_leads(600)
-    await maintain(node.ctx)
+    with pytest.raises(WrongClock):
+        await node.ctx.keystone.recheck_clock()
     assert await readiness(node) == [503, 503, 200]
 
     keystone.set_leads(0)

@@ -100,15 +100,17 @@ async def test_plain_readiness_ignores_keystone(nodes, monkeypatch):
     assert await statuses(nodes, "/readyz") == [200, 200]
 
 
-async def test_a_peer_that_is_absent_older_or_slow_is_not_healthy(monkeypatch):
+async def test_a_peer_that_is_absent_slow_or_no_node_is_not_healthy(monkeypatch):
     async def respond(request):
-        if request.transport.get_extra_info("sockname")[1] == older.port:
-            return web.Response(status=404)
+        if request.path == "/elsewhere":
+            return web.Response()
+        if request.transport.get_extra_info("sockname")[1] == other.port:
+            return web.Response(status=302, headers={"Location": "/elsewhere"})
         return await asyncio.Event().wait()
 
     monkeypatch.setattr(peers, "_TIMEOUT", 0.1)
-    async with RawTestServer(respond) as older, RawTestServer(respond) as slow:
-        addresses = [Address("127.0.0.1", port) for port in (free_port(), older.port, slow.port)]
+    async with RawTestServer(respond) as other, RawTestServer(respond) as slow:
+        addresses = [Address("127.0.0.1", port) for port in (free_port(), other.port, slow.port)]
 
         assert not await peers.has_healthy_peer([*addresses, Address("not..a.name", 1)])
 
