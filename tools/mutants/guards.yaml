@@ -163,6 +163,9 @@ moorage/delegation/clock.py:
 moorage/delegation/identity/keystone.py:
   tests: [tests/delegation/test_wrong_clock.py]
   functions: [check_clock, recheck_clock]
+moorage/delegation/store/etcd.py:
+  tests: [tests/delegation/store/test_cut_off.py]
+  functions: [_call, _probe_until_responsive]
 moorage/delegation/peers.py:
   tests: [tests/delegation/store/test_cut_off.py]
 moorage/delegation/api/health.py:

@@ -51,7 +51,6 @@ async def run(config: Config) -> None:
         try:
             await check_account(ctx.keystone.client)
             await ctx.keystone.implied_roles.refresh()
-            ctx.keystone.clock.check()
         except Unavailable as error:
             report_failure(error, "start")  # start anyway: offline validators need the JWKS during an outage
 

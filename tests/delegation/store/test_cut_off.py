@@ -153,3 +153,16 @@ async def test_one_failed_write_is_no_outage(etcd, link, new_options):
         asyncio.get_running_loop().call_later(0.15, link.heal)
 
         assert await store.get("k") == [None]
+
+
+async def test_the_first_request_after_a_refused_connection_waits_for_the_store(link, new_options):
+    async with closing_store(EtcdStore(new_options(f"http://{link.address}"))) as store:
+        await asyncio.to_thread(link.stop)
+        with pytest.raises(Unavailable):
+            await store.get("k")
+
+        link.silence()
+        link.start()
+        asyncio.get_running_loop().call_later(0.15, link.heal)
+
+        assert await store.get("k") == [None]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
+import time
 from base64 import b64decode, b64encode
 from collections.abc import AsyncGenerator
 from contextlib import suppress
@@ -15,11 +16,11 @@ import orjson
 import structlog
 
 from moorage.core.errors import InputError
-from moorage.delegation.batching import Batcher
 from moorage.delegation.config import StorageOptions
 from moorage.delegation.errors import Unavailable
 from moorage.files import read_failure
 from moorage.http.tls import client_context, load_client_certificate
+from moorage.supervision import spawn
 
 from .base import Entry, Transaction, decode_key, encode_key, key_range
 
@@ -31,7 +32,7 @@ _REQUIRE_LEADER: Final = {"Grpc-Metadata-hasleader": "true"}
 """A member without a leader then rejects a request on arrival, instead of holding it until the timeout."""
 _NO_LEADER: Final = "etcdserver: no leader"
 _PROBE_WAIT: Final = 0.1
-"""Seconds that a request waits for a store that was lost a moment ago."""
+"""Seconds that a request waits for a silent store to return."""
 _log = structlog.get_logger(__name__)
 
 
@@ -71,8 +72,8 @@ class _ClientTls:
 class EtcdStore:
     """A `Store` under one key prefix. It uses one member until that member fails.
 
-    Once every member has failed, only a shared probe waits for them. Requests then fail quickly, so that their callers
-    have time to try another node.
+    Once every member has failed and that took long, only a background probe waits for them. Requests then fail quickly,
+    so that their callers have time to try another node.
     """
 
     def __init__(self, options: StorageOptions) -> None:
@@ -80,13 +81,14 @@ class EtcdStore:
         self._prefix = options.prefix
         self._current = 0
         self._outage = ""
-        """How every member failed, until one responds again."""
-        self._probes = Batcher(self._probe)
+        """Why the members failed, while the probe runs."""
+        self._probe: asyncio.Task[None] | None = None
+        self._connect_timeout = options.timeout / 2
         self._tls = _ClientTls(options)
         self._session = aiohttp.ClientSession(
             connector=aiohttp.TCPConnector(limit=0, limit_per_host=100),
             # A separate connect timeout shows that a write was never sent, so another member may take it.
-            timeout=aiohttp.ClientTimeout(total=options.timeout, sock_connect=options.timeout / 2),
+            timeout=aiohttp.ClientTimeout(total=options.timeout, sock_connect=self._connect_timeout),
             headers={"Content-Type": "application/json", **_REQUIRE_LEADER},
         )
 
@@ -137,7 +139,9 @@ class EtcdStore:
 
     async def close(self) -> None:
         await self._session.close()
-        await self._probes.drain()
+        if self._probe:
+            self._probe.cancel()
+            await asyncio.wait([self._probe])
 
     def _key(self, key: str) -> str:
         return _base64(encode_key(self._prefix + key))
@@ -159,24 +163,23 @@ class EtcdStore:
         ]
 
     async def _call(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
-        if self._outage:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_PROBE_WAIT):
-                    await self._probes.submit(None)
+        if self._outage and self._probe:
+            await asyncio.wait([self._probe], timeout=_PROBE_WAIT)
             if self._outage:
                 raise Unavailable("the store", self._outage)
 
         return await self._try_members(method, request, repeatable=repeatable)
 
-    async def _probe(self, waiters: list[None]) -> list[None]:
-        with suppress(Unavailable):
-            await self._try_members("range", {"key": self._key("-")}, repeatable=True)
-            self._outage = ""
-        return waiters
+    async def _probe_until_responsive(self) -> None:
+        while self._outage:
+            with suppress(Unavailable):
+                await self._try_members("range", {"key": self._key("-")}, repeatable=True)
+                self._outage = ""
 
     async def _try_members(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
         """Try each member once. A write moves on only if the previous member cannot have applied it."""
         body = orjson.dumps(request)
+        started = time.monotonic()
         first = self._current
         count = len(self._endpoints)
         failures = []
@@ -191,8 +194,12 @@ class EtcdStore:
                 if not (repeatable or error.rejected):
                     raise Unavailable("the store", "; ".join(failures)) from None
 
-        self._outage = "; ".join(failures)
-        raise Unavailable("the store", self._outage)
+        # After a quick refusal, each request can try for itself, and so succeeds as soon as a member is back.
+        detail = "; ".join(failures)
+        self._outage = detail if time.monotonic() - started >= self._connect_timeout else ""
+        if self._outage and (self._probe is None or self._probe.done()):
+            self._probe = spawn(self._probe_until_responsive(), "etcd-probe")
+        raise Unavailable("the store", detail)
 
     async def _post(self, url: str, body: bytes) -> _Message:
         if self._session.closed:
