@@ -165,7 +165,11 @@ moorage/delegation/identity/keystone.py:
   functions: [check_clock, recheck_clock]
 moorage/delegation/store/etcd.py:
   tests: [tests/delegation/store/test_cut_off.py]
-  functions: [_call, _probe_until_responsive]
+  functions: [_call]
+  equivalent:
+    - reason: Waiting for a finished probe returns at once.
+      mutants:
+        - "EtcdStore._call: if self._probe and not self._probe.done(): -> if self._probe:"
 moorage/delegation/peers.py:
   tests: [tests/delegation/store/test_cut_off.py]
 moorage/delegation/api/health.py:

@@ -163,10 +163,10 @@ class EtcdStore:
         ]
 
     async def _call(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
-        if self._outage and self._probe:
-            await asyncio.wait([self._probe], timeout=_PROBE_WAIT)
-            if self._outage:
-                raise Unavailable("the store", self._outage)
+        if self._probe and not self._probe.done():
+            _, pending = await asyncio.wait([self._probe], timeout=_PROBE_WAIT)
+            if pending:
+                raise Unavailable("the store", self._outage or "no member has responded yet")
 
         return await self._try_members(method, request, repeatable=repeatable)
 
