@@ -169,7 +169,10 @@ moorage/delegation/store/etcd.py:
   equivalent:
     - reason: Waiting for a finished probe returns at once.
       mutants:
-        - "EtcdStore._call: if self._probe and not self._probe.done(): -> if self._probe:"
+        - "EtcdStore._call: if self._probe and (not self._probe.done()): -> if self._probe:"
+    - reason: It changes only the wording of a log entry.
+      mutants:
+        - "EtcdStore._call: raise Unavailable('the store', self._outage or 'no member has responded yet') -> raise Unavailable('the store', self._outage)"
 moorage/delegation/peers.py:
   tests: [tests/delegation/store/test_cut_off.py]
 moorage/delegation/api/health.py:
