@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, replace
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -94,6 +95,12 @@ async def test_leader_stops_at_its_deadline_if_the_server_is_unreachable(client:
     assert not await election.attempt()
     with pytest.raises(NotLeading):
         election.check()
+
+
+async def test_lease_without_a_spec_is_acquired(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    empty = await client.create(LEASES, {"metadata": {"name": LEASE.name, "namespace": LEASE.namespace}})
+    monkeypatch.setattr(client, "get", AsyncMock(return_value={"metadata": empty["metadata"]}))
+    assert await candidate(client, "first", Clock()).attempt()
 
 
 async def test_released_lease_is_acquired_immediately(client: Client) -> None:

@@ -151,11 +151,41 @@ async def test_objects_of_a_deleted_crd_leave_the_cache(client, relay):
             assert len(reflector) == 0
 
 
-async def test_replica_whose_list_fails_lets_another_lead(client, monkeypatch):
-    async def refused(_scope):
-        raise Forbidden(403, "Forbidden", "no")
-        yield
+async def refused(_scope):
+    raise Forbidden(403, "Forbidden", "no")
+    yield
 
+
+async def test_reflector_keeps_trying_after_a_failed_relist(client, monkeypatch):
+    failures = []
+    reflector = Reflector(client, WIDGETS)
+    reflector.backoff = Backoff(base=0.001, cap=0.001)
+    reflector.on_failure = failures.append
+
+    async with background(reflector.run(), "reflector") as running:
+        await reflector.synced.wait()
+        monkeypatch.setattr(client, "pages", refused)
+        assert not await reflector.relist()
+
+        await until(lambda: len(failures) > 3 or running.done())
+        assert not running.done()
+
+
+async def test_new_list_avoids_connections_that_died_while_idle(client, relay):
+    rarely = Terms(duration=600, deadline=400, retry=100)
+    async with (
+        Client(through(relay, client)) as far,
+        foreign_term(client),
+        replica(far, [CONTROLLER], rarely) as standby,
+    ):
+        await asyncio.gather(*(far.get(LEASES, LEASE) for _ in range(5)))
+        relay.strand()
+
+        async with asyncio.timeout(10):
+            assert await standby.operator._relist()
+
+
+async def test_replica_whose_list_fails_lets_another_lead(client, monkeypatch):
     seen = []
     await grant(client)
     async with Client(client.connection) as broken, AsyncExitStack() as stack:
@@ -163,7 +193,10 @@ async def test_replica_whose_list_fails_lets_another_lead(client, monkeypatch):
             failing = await stack.enter_async_context(replica(broken, [recording(seen)]))
             monkeypatch.setattr(broken, "pages", refused)
 
-        await until(lambda: failing.metric("moorage_watch_failures_total", resource="configmaps", cause="error"))
+        with capture_logs() as logs:
+            await until(lambda: any("configmaps" in entry.get("resources", ()) for entry in logs))
+        assert failing.metric("moorage_watch_failures_total", resource="configmaps", cause="error")
+
         async with leader(client, [CONTROLLER]):
             assert failing.metric("leader_election_master_status", name=LEASE.name) == 0
     assert seen == []

@@ -46,6 +46,10 @@ moorage/runtime/late_requests.py:
 moorage/runtime/operator.py:
   tests: [tests/runtime/test_takeover.py]
   functions: [_relist]
+  equivalent:
+    - reason: There is one result for each reflector.
+      mutants:
+        - "Operator._relist: failed = [rt.group_resource for rt, worked in zip(self._reflectors, results, strict=True) if not worked] -> failed = [rt.group_resource for rt, worked in zip(self._reflectors, results, strict=False) if not worked]"
 moorage/runtime/reflector.py:
   tests: [tests/runtime/test_takeover.py]
   functions: [relist, _clear, _resolve]

@@ -156,7 +156,7 @@ class Election:
             await self.client.create(LEASES, self._with_version(self._fresh()))
             return True
         spec = lease.get("spec") or {}
-        holder = spec.get("holderIdentity") or ""
+        holder = spec.get("holderIdentity")
         is_ours = holder == self.identity
         if self._is_renewing and not is_ours:  # another replica has led meanwhile, so only a new term may follow
             return False
