@@ -8,6 +8,7 @@ the sender sees no error and its kernel retransmits them, as on a real network.
         network.heal()
 """
 
+import json
 import os
 import subprocess
 import uuid
@@ -15,6 +16,10 @@ from contextlib import contextmanager
 from enum import Enum
 
 from tests.real.network import has_only_loopback
+
+_WRITE_STARTS = (b"POST", b"PUT ", b"PATC", b"DELE")
+"""The first 32 bits of an HTTP request that writes."""
+_LOGIN_START = b"POST /v3/auth/"
 
 
 class Direction(Enum):
@@ -32,12 +37,32 @@ class Firewall:
 
     def cut(self, host, ports, direction=Direction.BOTH, loss_percent=100):
         """Drop packets of the TCP connections that `host` has opened, or will open, to `ports`."""
-        if host not in self._hosts:
-            raise ValueError(f"{host} is not one of this firewall's hosts")
-
-        connections = f"ct mark {host} meta l4proto tcp ct original proto-dst {{ {', '.join(map(str, ports))} }}"
         share = f"numgen random mod 100 < {loss_percent}" if loss_percent < 100 else ""
-        _nft(f"add rule inet {self._table} cuts {connections} {direction.value} {share} drop")
+        self._drop(f"{self._connections(host, ports)} {direction.value} {share}")
+
+    def cut_connections(self, host, ports, source_ports):
+        """Silence only the connections from `source_ports`, as a firewall does that has forgotten them."""
+        self._drop(f"{self._connections(host, ports)} ct original proto-src {_set(source_ports)}")
+
+    def cut_at_http_write(self, host, ports, direction):
+        """Cut each plain HTTP connection at its first write. Reads and Keystone's logins, which precede it, work."""
+        connections = self._connections(host, ports)
+        requests = f"{connections} {Direction.REQUESTS.value}"
+        is_write = f"@ih,0,32 {_set(f'0x{start.hex()}' for start in _WRITE_STARTS)}"
+        is_no_login = f"@ih,0,{8 * len(_LOGIN_START)} != 0x{_LOGIN_START.hex()}"
+
+        self._add_rule(f"{requests} {is_write} {is_no_login} add @writers {{ ct original proto-src }}")
+        self._drop(f"{connections} ct original proto-src @writers {direction.value}")
+
+    def cut_writes(self):
+        """Count the connections that `cut_at_http_write` has cut."""
+        (writers,) = self._list("set", "writers", "set")
+        return len(writers.get("elem", ()))
+
+    def dropped_packets(self):
+        """Count the packets that the current cuts have dropped."""
+        statements = [statement for rule in self._list("chain", "cuts", "rule") for statement in rule["expr"]]
+        return sum(statement["counter"]["packets"] for statement in statements if "counter" in statement)
 
     def unplug(self, address):
         """Drop every packet to an IPv4 address, as if its machine were gone."""
@@ -45,14 +70,30 @@ class Firewall:
 
     def heal(self):
         """Remove every cut of this firewall."""
-        _nft(f"flush chain inet {self._table} cuts")
+        _nft(f"flush chain inet {self._table} cuts; flush set inet {self._table} writers")
+
+    def _connections(self, host, ports):
+        if host not in self._hosts:
+            raise ValueError(f"{host} is not one of this firewall's hosts")
+
+        return f"ct mark {host} meta l4proto tcp ct original proto-dst {_set(ports)}"
+
+    def _list(self, kind, name, item_kind):
+        listing = subprocess.check_output(["nft", "--json", "list", kind, "inet", self._table, name])
+        return [item[item_kind] for item in json.loads(listing)["nftables"] if item_kind in item]
+
+    def _drop(self, packets):
+        self._add_rule(f"{packets} counter drop")
+
+    def _add_rule(self, rule):
+        _nft(f"add rule inet {self._table} cuts {rule}")
 
 
 @contextmanager
 def firewall(hosts):
     """Yield a `Firewall` for `hosts`. Enter it before they connect, because a connection is labelled when it opens.
 
-    Several firewalls can share a namespace if their hosts differ.
+    Several firewalls can share a namespace, and each heals only its own cuts.
     """
     table = f"moorage_{uuid.uuid4().hex}"
 
@@ -62,6 +103,10 @@ def firewall(hosts):
     )
     _nft(f"""
         table inet {table} {{
+            set writers {{
+                type inet_service
+                flags dynamic
+            }}
             chain labels {{
                 type filter hook output priority 0
                 {labels}
@@ -75,6 +120,10 @@ def firewall(hosts):
         yield Firewall(table, tuple(hosts))
     finally:
         _nft(f"delete table inet {table}")
+
+
+def _set(values):
+    return f"{{ {', '.join(map(str, values))} }}"
 
 
 def _nft(script):

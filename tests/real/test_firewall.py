@@ -13,6 +13,7 @@ pytestmark = pytest.mark.acceptance
 
 HOST, OTHER_HOST = 4301, 4302
 SILENCE_SECONDS = 0.3
+WRITE = b"POST /v3/groups HTTP/1.1"
 
 
 class Connection:
@@ -29,8 +30,8 @@ class Connection:
         self.client.connect(listener.getsockname())
         self.server = stack.enter_context(listener.accept()[0])
 
-    def send_both_ways(self):
-        self.client.sendall(b"request")
+    def send_both_ways(self, request=b"request"):
+        self.client.sendall(request)
         self.server.sendall(b"reply")
 
     def received(self, seconds):
@@ -96,6 +97,33 @@ def test_partial_loss_drops_some_packets(stack, network, listener):
         arrived += len(_receive(connection.server, 0.005))
 
     assert 0 < arrived < len(connections)
+
+
+def test_cut_of_one_connection_spares_the_others(stack, network, listener):
+    cut, other = Connection(stack, listener, HOST), Connection(stack, listener, HOST)
+
+    network.cut_connections(HOST, [listener.getsockname()[1]], [cut.client.getsockname()[1]])
+    cut.send_both_ways()
+    other.send_both_ways()
+
+    assert other.received(30) == {b"request", b"reply"}
+    assert cut.received(SILENCE_SECONDS) == set()
+
+
+@pytest.mark.parametrize(("direction", "arrives"), [(Direction.REQUESTS, b"reply"), (Direction.REPLIES, WRITE)])
+def test_cut_starts_at_a_write(stack, network, listener, direction, arrives):
+    connection = Connection(stack, listener, HOST)
+    network.cut_at_http_write(HOST, [listener.getsockname()[1]], direction)
+
+    for request in (b"GET /v3/groups HTTP/1.1", b"POST /v3/auth/tokens HTTP/1.1"):
+        connection.send_both_ways(request)
+        assert connection.received(30) == {request, b"reply"}
+    assert (network.cut_writes(), network.dropped_packets()) == (0, 0)
+
+    connection.send_both_ways(WRITE)
+    assert connection.received(SILENCE_SECONDS) == {arrives}
+    assert network.cut_writes() == 1
+    assert network.dropped_packets() > 0
 
 
 def test_unknown_host_is_refused(network):
