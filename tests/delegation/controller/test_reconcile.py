@@ -15,6 +15,8 @@ from moorage.app.status import states
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.core.meta import Key
 from moorage.delegation.controller.controller import CONTROLLER
+from moorage.delegation.controller.errors import ReconcileError
+from moorage.delegation.controller.registry import Registry
 from moorage.delegation.controller.types import ADOPT, KIND
 from moorage.delegation.errors import Unavailable
 from moorage.kube.client import Client
@@ -253,3 +255,26 @@ async def test_verdict_follows_whether_tokens_are_issued(cluster, service, alice
 
 async def rolled_back(*_, **__):
     raise Unavailable("the store", "it lost changes")
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("write", ["create", "update", "delete"])
+async def test_lost_reply_leaves_no_client_behind(cluster, monkeypatch, write):
+    send = getattr(Registry, write)
+
+    async def send_and_lose(registry, *fields):
+        await send(registry, *fields)
+        monkeypatch.setattr(Registry, write, send)
+        raise ReconcileError("ServiceUnavailable", "no response")
+
+    monkeypatch.setattr(Registry, write, send_and_lose)
+    await cluster.create(deletionPolicy="Delete")
+    reasons = [await cluster.reconcile()]
+    if write != "create":
+        reasons.append(await cluster.edit(displayName="Compute"))
+    reasons.append(await cluster.delete())
+    if write == "delete":
+        reasons.append(await cluster.reconcile())
+
+    assert reasons[-2:] == ["ServiceUnavailable", None]
+    assert await cluster.client() is None

@@ -72,6 +72,14 @@ async def test_domain_of_an_earlier_release_is_tagged_and_inherited(env, manifes
     assert "production" in env.stub.domains[domain]["tags"]
 
 
+async def test_deletion_waits_for_no_tag(env):
+    domain = await attach(env, OIDC)
+    env.stub.domains[domain]["tags"] = []
+    env.stub.fail("PATCH /v3/domains/", 503, times=100)
+
+    await prune(env)
+
+
 @pytest.mark.parametrize(("mode", "finalize"), [("Manage", True), ("Manage", False), ("Adopt", False)])
 async def test_inherited_roles_can_be_revoked(env, mode, finalize):
     if mode == "Adopt":
