@@ -1,0 +1,1 @@
+"""Seeded histories of two operator replicas, with edits of access and real dropped packets."""
