@@ -178,6 +178,8 @@ async def test_new_list_avoids_connections_that_died_while_idle(client, relay):
         foreign_term(client),
         replica(far, [CONTROLLER], rarely) as standby,
     ):
+        responses = {"code": "200", "method": "GET", "host": relay.address}
+        await until(lambda: standby.metric("rest_client_requests_total", **responses) == 5)  # 2 lists, 2 watches, Lease
         await asyncio.gather(*(far.get(LEASES, LEASE) for _ in range(5)))
         relay.strand()
 
