@@ -25,7 +25,9 @@ if TYPE_CHECKING:
     from moorage.pocketid.export.inventory import Orphan
     from moorage.pocketid.export.manifests import Export
 
-_instance_option = click.option("--instance", help="Name of a PocketIDInstance. Needed if there are several.")
+_instance_option = click.option(
+    "--instance", help="Name of a PocketIDInstance. `export` needs it if there are several."
+)
 _namespace_option = click.option(
     "--namespace",
     "-n",

@@ -348,11 +348,11 @@ class InternalInterface(CertificateOptions):
 
 class MetricsInterface(Section):
     tcp_address: ListenAddress | None = None
-    """Listener for `/metrics`, `/healthz` and `/readyz`."""
+    """Listener for `/metrics`, `/healthz` and the `/readyz` checks."""
     peers: Annotated[tuple[ListenAddress, ...], _COMMA_SEPARATED] = ()
     """This listener of the other nodes, as HOST:PORT. A name may stand for several nodes, including this one. A node
-    that has lost the store or Keystone, or whose clock is wrong, fails `/readyz/node` only while one of them is
-    healthy."""
+    that has lost the store or Keystone, or whose clock is wrong, fails `/readyz/node` if another node can serve
+    in its place."""
 
 
 class KeystoneOptions(Section):

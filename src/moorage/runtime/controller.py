@@ -27,6 +27,7 @@ from .backlog import Limits, Priority
 from .clusters.placement import is_built_in
 from .clusters.registry import Clusters
 from .context import ReconcileContext
+from .late_requests import LATE_REQUEST_BOUND
 from .lazy_cache import METADATA_ONLY, Stub
 from .lease import NotLeading
 from .metrics import Metrics
@@ -126,6 +127,9 @@ class Controller:
     def expect_late_requests(self, keys: Collection[Key]) -> None:
         """Compare these objects with their remote servers until no unanswered write can take effect."""
         if keys and self.spec.forget_reads is not None:
+            _log.info(
+                "expecting late requests", controller=self.spec.name, objects=len(keys), seconds=LATE_REQUEST_BOUND
+            )
             self.ctx.late_requests.expect(self.spec.kind.resource, keys, self._compare_again)
 
     def _compare_again(self, key: Key) -> None:

@@ -106,9 +106,6 @@ class Metrics:
         if held := held_change_of(obj):
             self.held.set((kind, *key_of(obj)), 1, held.cause)
 
-    def count_watch_failure(self, resource: str, cause: str) -> None:
-        self.watch_failures.labels(resource, cause).inc()
-
     def drop_status(self, kind: str, obj: JsonObject) -> None:
         self.health.drop((kind, *key_of(obj)))
         self.held.drop((kind, *key_of(obj)))
@@ -126,6 +123,11 @@ class Metrics:
 
     def watch_queue(self, name: str, queue: Queue) -> None:
         self._queues[name] = queue
+
+    def watch_observer(self, resource: str) -> Callable[[str], None]:
+        """For `Reflector.on_failure`. The series start at zero, so that `increase` sees the first failure."""
+        counters = {cause: self.watch_failures.labels(resource, cause) for cause in ("silent", "error")}
+        return lambda cause: counters[cause].inc()
 
     def client_observer(self, host: str) -> Callable[[str, int], None]:
         """For `kube.Client.observe`."""

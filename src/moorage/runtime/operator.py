@@ -133,7 +133,7 @@ class Operator:
         self._election = self._candidate(self.options.leadership)
         self._reflectors = {rt: self._reflector(rt) for rt in self._cached_types()}
         for rt, reflector in self._reflectors.items():
-            reflector.on_failure = partial(self.metrics.count_watch_failure, rt.group_resource)
+            reflector.on_failure = self.metrics.watch_observer(rt.group_resource)
         for spec in self.specs:
             for index in spec.indices:
                 self._reflectors[index.resource].add_index(index.name, index.values, declared=index.declared)

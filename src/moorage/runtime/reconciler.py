@@ -313,8 +313,9 @@ class Reconciler:
     async def _await_late_requests(self, obj: JsonObject) -> Outcome:
         """Keep the finalizer, because nothing else would delete what a late request creates."""
         message = (
-            f"the cleanup is done, and the deletion finishes within {LATE_REQUEST_BOUND:.0f} seconds: a"
-            " request that got no response, or that a previous leader sent, could still undo it"
+            "no action is needed. A request that got no response, or that a previous leader sent, may still arrive."
+            f" Moorage repeats the cleanup for up to {LATE_REQUEST_BOUND:.0f} seconds after that request or the latest"
+            " change of leader, and then removes the resource"
         )
         await self._write_not_ready(obj, AWAITING_LATE_REQUESTS, message)
         return Waiting(AWAITING_LATE_REQUESTS, message)
