@@ -81,6 +81,16 @@ groups:
           description: >-
             For 401 or 403, apply this version's RBAC rules (moorage crds). Otherwise check the API server and the
             network.
+      - alert: MoorageWatchesFail
+        expr: sum by (instance) (increase(moorage_watch_failures_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/reference/alerts.md#mooragewatchesfail
+          summary: Replica {{ $labels.instance }} keeps losing its watches of the API server.
+          description: >-
+            It notices edits late, or cannot lead. Look for "cannot watch" in its log, and check the network path to the
+            API server.
       - alert: MoorageWebhookFails
         expr: >-
           sum by (webhook) (

@@ -7,6 +7,7 @@ MoorageReconcileErrors: {controller_runtime_reconcile_errors_total: 0+1x120}
 MoorageQueueGrows: {workqueue_depth: 21x120}
 MoorageWorkerStuck: {workqueue_longest_running_processor_seconds: 0+60x120}
 MoorageAPIServerRefuses: {rest_client_requests_total code=403: 0+6x120}
+MoorageWatchesFail: {moorage_watch_failures_total: 0+1x120}
 MoorageWebhookFails: {controller_runtime_webhook_requests_total code=500: 0+1x120}
 MoorageTargetClusterUnavailable: {moorage_target_cluster_up: 0x120}
 MoorageEventsDropped: {moorage_events_dropped_total: 0+1x120}
