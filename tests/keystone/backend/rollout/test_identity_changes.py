@@ -11,6 +11,7 @@ from moorage.app.triggers import held_change
 from moorage.core.meta import Key
 from moorage.keystone.backend import KIND
 from moorage.keystone.backend.admission import _edit_warnings
+from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.service.conf import ConfigInputs, config_files, overridden
 from moorage.keystone.types.backend import FORCE_ROLLOUT
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -198,6 +199,43 @@ async def test_removing_all_rules_disables_logins_during_a_hold(env):
     await env.edit(oidc={"identityProviderName": "other"}, mappings=None)
     assert await projected(env) == HELD
     assert {name: item["enabled"] for name, item in env.stub.federated.providers.items()} == {"acme": False}
+
+
+def for_teams(*teams):
+    return [{**RULES[0], "remote": [*RULES[0]["remote"], {"type": "HTTP_OIDC_GROUPS", "anyOneOf": list(teams)}]}]
+
+
+async def test_a_narrower_rule_applies_during_a_hold(env):
+    await env.oidc(mappings=for_teams("staff", "contractors"))
+    await roll_out(env)
+
+    await env.edit(oidc={"protocolID": "mapped"}, mappings=for_teams("staff"))
+
+    assert await projected(env) == HELD
+    assert "contractors" not in str(env.stub.federated.mappings)
+    assert "staff" in str(env.stub.federated.mappings)
+    assert (await env.stored())["status"]["accepted"]["settings"]["mappings"] == for_teams("staff")
+
+
+async def test_removed_clients_and_shorter_limits_apply_during_a_hold(env):
+    await env.oidc(oidc={"oauth2JWT": {"enabled": True, "audiences": ["ci", "old"], "clientIDs": ["cli"]}})
+    await roll_out(env)
+    before = (await env.stored())["status"]["accepted"]
+
+    bearer = {"audiences": ["ci", "new"], "clientIDs": None, "maxTokenAgeSeconds": 300}
+    await env.edit(oidc={"protocolID": "mapped", "sessionSeconds": 120, "oauth2JWT": bearer})
+    assert await projected(env) == HELD
+    assert (await env.stored())["status"]["accepted"] == before
+
+    served = gate(KIND.parse(await env.stored())).backend
+    assert gate(served).backend == served
+    await env.mount(served)
+    await env.rolled_out()
+
+    assert await projected(env) == HELD
+    oidc = (await env.stored())["status"]["accepted"]["settings"]["oidc"]
+    assert oidc["oauth2JWT"] == {"enabled": True, "audiences": ["ci"], "maxTokenAgeSeconds": 300}
+    assert (oidc["protocolID"], oidc["sessionSeconds"]) == ("openid", 120)
 
 
 async def test_the_claim_is_remembered_without_rules(env):
