@@ -15,6 +15,11 @@ moorage/keystone/backend/settings/compare/ldap_options.py:
   tests: [tests/keystone/backend/settings/test_edit_warnings.py]
 moorage/keystone/backend/rollout/provider_comparison.py:
   tests: [tests/keystone/backend/rollout/test_provider_comparison.py]
+moorage/keystone/backend/rollout/remaining_access.py:
+  tests: [tests/keystone/backend/rollout/test_remaining_access.py]
+moorage/app/wait/obstacles.py:
+  tests: [tests/cli/test_wait_holds.py]
+  functions: [_names_other_provider]
 moorage/openstack/trial/run.py:
   tests: [tests/openstack/test_trial_decisions.py]
   equivalent:

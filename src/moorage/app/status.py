@@ -35,6 +35,8 @@ class State:
     health: Health = Health()  # noqa: RUF009  frozen
     held: HeldChange | None = None
     findings: tuple[JsonObject, ...] = ()
+    remaining_access: str = ""
+    """Says that a held edit's removal of access is not in effect. Commands print it last."""
 
     @property
     def succeeds(self) -> bool:
@@ -58,6 +60,7 @@ class State:
             "conditions": list(self.conditions),
             "health": self.health.to_wire(),
             **({"heldChange": self.held.to_wire()} if self.held else {}),
+            **({"remainingAccess": self.remaining_access} if self.remaining_access else {}),
             **({"volumeService": self.volume_service} if self.volume_service else {}),
             **({"findings": list(self.findings)} if self.findings else {}),
         }
@@ -121,7 +124,21 @@ def state_of(obj: JsonObject) -> State:
         health_of(obj),
         held,
         tuple(status.get("findings") or ()),
+        _remaining_access(obj) if held and obj["kind"] == "KeystoneIdentityBackend" else "",
     )
+
+
+def _remaining_access(obj: JsonObject) -> str:
+    """The models are slow to import, so only a held backend loads them."""
+    from pydantic import ValidationError
+
+    from moorage.keystone.backend.rollout.remaining_access import remaining_access
+    from moorage.keystone.types.backend import KIND
+
+    try:
+        return remaining_access(KIND.parse(obj))
+    except ValidationError:  # stored under another schema
+        return ""
 
 
 def with_rollout_condition(deployment: JsonObject) -> JsonObject:

@@ -9,6 +9,8 @@ import click
 
 from moorage.app.cluster import with_client
 from moorage.app.selection import Selection, read
+from moorage.app.status import state_of
+from moorage.cli.output import print_remaining_access
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import check_state_options, state_option
 from moorage.core.errors import RefusedError
@@ -37,10 +39,12 @@ def command(selection: Selection, revision: str | None, dry_run: bool, state: Pa
     from moorage.app.triggers import annotate, held_change
     from moorage.core.edits import FORCE_ROLLOUT
 
+    remaining: list[str] = []
     outcome = "would be forced" if dry_run else "forced"
 
     def held_revision(obj: JsonObject) -> str:
         held = held_change(obj)
+        remaining.append(state_of(obj).remaining_access)
         click.echo(printable(f"held back: {held.message}"))
         if revision not in (None, held.revision):
             why = f"the held change has revision {held.revision}"
@@ -67,3 +71,6 @@ def command(selection: Selection, revision: str | None, dry_run: bool, state: Pa
 
         request_in_state(state, selection, annotations)
         click.echo(f"{selection.name}: {outcome} at the next `moorage apply`")
+
+    if dry_run:
+        print_remaining_access(remaining)

@@ -8,7 +8,7 @@ import re
 import shutil
 import sys
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from typing import Any, Protocol
 
@@ -121,6 +121,12 @@ def print_note(text: str) -> None:
 
 def print_warning(text: str) -> None:
     click.echo(printable(f"warning: {text}"), err=True)
+
+
+def print_remaining_access(lines: Iterable[str]) -> None:
+    """Call this last, so that nobody takes a removal of access for done."""
+    for line in filter(None, lines):
+        click.echo(printable(line), err=True)
 
 
 def print_json(value: Any, *, one_line: bool = False, ascii_only: bool = False) -> None:

@@ -13,7 +13,7 @@ from moorage.app.status import State, explanation, idle_since, nothing_declared,
 from moorage.cli.options import (
     all_namespaces_option,
 )
-from moorage.cli.output import age, print_json, print_warning, print_wrapped_table
+from moorage.cli.output import age, print_json, print_remaining_access, print_warning, print_wrapped_table
 from moorage.cli.selection import resource_arguments
 from moorage.core.printable import printable
 from moorage.pipes import output_is_closed
@@ -70,6 +70,7 @@ def command(selection: Selection, watch: bool, output: str) -> None:
             stale = f"the operator in moorage-system last renewed its Lease {age(since)} ago"
             click.echo(f"warning: {stale}, so these statuses may be out of date; check its pods", err=True)
         if watch and not output_is_closed():
+            print_remaining_access(state.remaining_access for state in found)
             return await _watch(client, where, current, found, output)
         return found
 
@@ -79,6 +80,7 @@ def command(selection: Selection, watch: bool, output: str) -> None:
     found, full = with_client(selection.target, look)
     if full:
         click.echo(f"warning: {full}", err=True)
+    print_remaining_access(state.remaining_access for state in found)
     raise click.exceptions.Exit(0 if not full and all(state.succeeds for state in found) else 1)
 
 
@@ -105,6 +107,7 @@ async def _watch(
             if fresh != shown:
                 shown = fresh
                 _print(shown, output)
+                print_remaining_access(state.remaining_access for state in shown)
             if output_is_closed():
                 break
 

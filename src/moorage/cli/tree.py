@@ -12,7 +12,7 @@ from moorage.cli.options import (
     Output,
     output_option,
 )
-from moorage.cli.output import age, print_json, print_wrapped
+from moorage.cli.output import age, print_json, print_remaining_access, print_wrapped
 from moorage.cli.selection import resource_arguments
 from moorage.core.meta import JsonObject
 
@@ -47,6 +47,7 @@ def command(selection: Selection, output: Output) -> None:
         return
     for tree in trees:
         _print(tree)
+    print_remaining_access(tree["status"].get("remainingAccess", "") for tree in trees)
 
 
 def _print(root: JsonObject) -> None:

@@ -1,0 +1,97 @@
+"""Find the removals of access that a held edit states, and that are not in effect."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.keystone.backend.settings import causes
+from moorage.keystone.backend.settings.assignments import assignments_of
+from moorage.keystone.backend.settings.compare.edits import value_entries
+from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
+from moorage.keystone.backend.settings.compare.fields import changed_fields
+from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
+from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX, BindCredentials, section
+from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
+
+from .identity_gate import accepted_backend
+from .removals import with_shorter_sessions, without_removed_clients
+
+_LIMITS: Final = ("user_filter", "group_filter", "query_scope", "group_ad_nesting", ENABLED_PREFIX)
+
+
+def remaining_access(backend: KeystoneIdentityBackend) -> str:
+    """Return the line with which a command ends, or "" if no removal waits."""
+    held = backend.status.held_change
+    fields = ", ".join(waiting_removals(backend))
+    if held is None or not fields:
+        return ""
+
+    fix = "apply the removal without the edit's other changes"
+    if all(item.cause in causes.TYPOS for item in held.each):
+        fix = "correct or remove the new entry"
+
+    # Keystone cannot disable a directory's user, so offboarding would leave their login.
+    other_way = f"run `moorage keystone offboard USER --domain {shlex.quote(backend.spec.domain.name)}`"
+    if backend.spec.ldap:
+        other_way = "remove the users' group from spec.groups"
+
+    return f"{backend.key}: access remains, because the removal in {fields} waits. To end it now, {fix}, or {other_way}"
+
+
+def waiting_removals(backend: KeystoneIdentityBackend) -> list[str]:
+    """Return the paths of the fields. An address or an omitted LDAP setting states no removal."""
+    accepted = accepted_backend(backend)
+    if accepted is None or backend.status.held_change is None or backend.metadata.deletion_timestamp:
+        return []
+
+    fields = [*(_of_directory if backend.spec.ldap else _of_provider)(accepted, backend)]
+
+    # A directory's roles are revoked even while its recorded settings stay, so only a typo keeps them.
+    drops_roles = not set(assignments_of(accepted.spec)) <= set(assignments_of(backend.spec))
+    if causes.stored_hold(backend, causes.SUSPECTED_TYPO) or (drops_roles and not backend.spec.ldap):
+        fields.append("spec.groups")
+    return fields
+
+
+def _of_directory(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend) -> Iterator[str]:
+    edit = OptionsEdit(_options(accepted.spec), _options(declared.spec), declared.spec)
+    rejection = declared.status.directory_rejection
+    has_missing_tree = rejection is not None and rejection.reason == "BaseDNNotFound"
+
+    for name in edit.changed:
+        is_stated = name in (declared.spec.extra_options or {}) or not path_of(name).startswith("spec.extraOptions")
+        if not is_stated or name in edit.omitted:
+            continue
+
+        if name.endswith("_tree_dn"):
+            is_narrower = edit.after[name].endswith(f",{edit.before[name]}")
+            is_wider = edit.before[name].endswith(f",{edit.after[name]}")
+            if is_narrower or not (is_wider or has_missing_tree):
+                yield path_of(name)
+        elif name.startswith(_LIMITS) and Effect.CUTS_ACCESS in edit.effects(name):
+            yield path_of(name)
+
+
+def _options(spec: Spec) -> dict[str, str]:
+    assert spec.ldap is not None
+    return section(spec.ldap, spec.extra_options or {}, BindCredentials("", ""), None)
+
+
+def _of_provider(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend) -> Iterator[str]:
+    yield from changed_fields(accepted, with_shorter_sessions(without_removed_clients(accepted, declared), declared))
+
+    if Effect.CUTS_ACCESS in of_rules(_without_sources(accepted.spec), _without_sources(declared.spec)):
+        yield "spec.mappings"
+
+
+def _without_sources(spec: Spec) -> list[JsonObject]:
+    """Return the rules without the names of the claims that fill placeholders. Reading another claim is no removal."""
+    rules = keystone_rules(spec.mappings)
+    for rule in rules:
+        for entry in value_entries(rule):
+            entry["type"] = ""
+    return rules

@@ -1,0 +1,121 @@
+"""Which fields of a held edit count as a removal of access that waits."""
+
+import pytest
+from tests.keystone.plan import clouds
+
+from moorage.apiserver.patch import merge_patch
+from moorage.app.status import state_of
+from moorage.keystone.backend.rollout.identity_gate import record
+from moorage.keystone.backend.rollout.remaining_access import remaining_access, waiting_removals
+from moorage.keystone.types.backend import KIND
+
+PEOPLE = f"ou=people,{clouds.SUFFIX}"
+NARROWER = f"(&{clouds.STAFF}(!(uid=leaver)))"
+MISSING_TREE = {"directoryRejection": {"revision": "1", "reason": "BaseDNNotFound", "message": "why", "impact": 3}}
+FILTER = "spec.ldap.users.filter"
+TREE = "spec.ldap.users.treeDN"
+
+
+def users(**fields):
+    return {"ldap": {"users": fields}}
+
+
+def rules(*groups, claim="OIDC-sub"):
+    remote = [{"type": claim}, {"type": "OIDC-groups", "anyOneOf": list(groups)}]
+    return {"mappings": [{"remote": remote, "local": [{"user": {"name": "{0}"}}]}]}
+
+
+DIRECTORY = merge_patch(
+    clouds.with_roles(staff="member"), {"spec": users(treeDN=PEOPLE) | {"extraOptions": {"query_scope": "sub"}}}
+)
+BEARER = {"oauth2JWT": {"enabled": True, "audiences": ["cli", "ci"]}}
+OIDC = merge_patch(clouds.oidc(), {"spec": rules("staff", "ext") | {"oidc": BEARER}})
+METADATA = {"idpEntityID": "urn:idp", "idpMetadata": {"secretRef": {"name": "metadata"}}}
+SAML = merge_patch(OIDC, {"spec": {"type": "SAML", "oidc": None, "saml": METADATA}})
+
+
+def hold(cause):
+    return {"cause": cause, "message": "why"}
+
+
+def held(backend, edit, cause="UnusableSettings", **status):
+    accepted = record(KIND.parse(backend)).model_dump(by_alias=True)
+    return merge_patch(backend, {"spec": edit, "status": {"accepted": accepted, "heldChange": hold(cause)} | status})
+
+
+@pytest.mark.parametrize(
+    ("backend", "edit", "fields"),
+    [
+        (DIRECTORY, users(filter=NARROWER), [FILTER]),
+        (DIRECTORY, users(filter="(ou=other)", nameAttribute=None), [FILTER]),
+        (DIRECTORY, users(filter=f"(|{clouds.STAFF}(ou=guests))"), []),
+        (DIRECTORY, users(treeDN=f"ou=staff,{PEOPLE}"), [TREE]),
+        (DIRECTORY, users(treeDN=f"ou=staff,{clouds.SUFFIX}"), [TREE]),
+        (DIRECTORY, users(treeDN=clouds.SUFFIX), []),
+        (DIRECTORY, users(nameAttribute="mail"), []),
+        (DIRECTORY, {"ldap": {"url": "ldap://127.0.0.1:2"}}, []),
+        (DIRECTORY, {"ldap": {"groups": {"filter": "(cn=a*)"}}}, ["spec.ldap.groups.filter"]),
+        (DIRECTORY, {"ldap": {"groups": None}, "groups": None}, []),
+        (DIRECTORY, {"extraOptions": None}, []),
+        (DIRECTORY, {"extraOptions": None} | users(filter=NARROWER), [FILTER]),
+        (DIRECTORY, {"extraOptions": {"query_scope": "one"}}, ["spec.extraOptions[query_scope]"]),
+        (DIRECTORY, {"extraOptions": {"user_enabled_mask": "2"}}, ["spec.extraOptions[user_enabled_mask]"]),
+        (DIRECTORY, {"groups": []}, []),
+        (OIDC, {"oidc": {"issuer": "https://127.0.0.1:2", "clientID": "typo"}}, []),
+        (OIDC, {"oidc": {"oauth2JWT": {"audiences": ["cli"]}}}, ["spec.oidc.oauth2JWT.audiences"]),
+        (OIDC, {"oidc": {"oauth2JWT": {"audiences": ["cli", "ci", "new"]}}}, []),
+        (OIDC, rules("staff", "new"), ["spec.mappings"]),
+        (OIDC, rules("staff", "ext", "new"), []),
+        (OIDC, rules("staff", "ext", claim="OIDC-email"), []),
+        (OIDC, rules("staff", claim="OIDC-email"), ["spec.mappings"]),
+        (OIDC, {"groups": []}, ["spec.groups"]),
+        (SAML, {"saml": {"idpEntityID": "urn:typo"}}, []),
+        (SAML, {"saml": {"sessionSeconds": 600}}, ["spec.saml.sessionSeconds"]),
+        (SAML, rules("staff") | {"groups": []}, ["spec.mappings", "spec.groups"]),
+    ],
+)
+def test_stated_removals(backend, edit, fields):
+    assert waiting_removals(KIND.parse(held(backend, edit))) == fields
+
+
+@pytest.mark.parametrize(("tree", "fields"), [(f"ou=peple,{clouds.SUFFIX}", []), (f"ou=staf,{PEOPLE}", [TREE])])
+def test_missing_tree_is_a_removal_only_below_the_one_in_effect(tree, fields):
+    assert waiting_removals(KIND.parse(held(DIRECTORY, users(treeDN=tree), **MISSING_TREE))) == fields
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"status": {"heldChange": None}},
+        {"status": {"accepted": None}},
+        {"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}},
+    ],
+)
+def test_only_a_held_edit_of_a_served_backend_waits(change):
+    backend = KIND.parse(merge_patch(held(DIRECTORY, users(filter=NARROWER)), change))
+
+    assert waiting_removals(backend) == []
+    assert remaining_access(backend) == ""
+
+
+@pytest.mark.parametrize(
+    ("backend", "words"),
+    [
+        (held(DIRECTORY, users(filter=NARROWER)), ("openstack/corp", FILTER, "other changes", "from spec.groups")),
+        (held(DIRECTORY, {}, "SuspectedTypo"), ("in spec.groups", "the new entry")),
+        (held(OIDC, rules("staff"), "MappingRejected"), ("the new entry", "offboard USER --domain acme`")),
+        (
+            held(OIDC, rules("staff"), heldChange=hold("A") | {"objections": [hold("A"), hold("SuspectedTypo")]}),
+            ("spec.mappings, spec.groups", "other changes"),
+        ),
+    ],
+)
+def test_line_names_the_fields_and_the_way_out(backend, words):
+    line = state_of(backend).to_wire()["remainingAccess"]
+
+    assert all(word in line for word in ("access remains", *words)), line
+
+
+@pytest.mark.parametrize("edit", [{}, {"type": "Unknown"}, {"ldap": None}])
+def test_status_without_a_readable_removal_has_no_line(edit):
+    assert "remainingAccess" not in state_of(held(DIRECTORY, edit)).to_wire()
