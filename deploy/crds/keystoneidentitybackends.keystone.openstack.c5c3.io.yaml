@@ -1393,6 +1393,19 @@ spec:
                     type: boolean
                     description: Whether the force-rollout annotation was already "true", so that it forces no further change
                       of IDs.
+                  replacedSearch:
+                    type: object
+                    description: Lets a revert of the last LDAP edit roll out.
+                    properties:
+                      digest:
+                        type: string
+                        description: Identifies those settings.
+                      until:
+                        type: string
+                        description: Until this time, a return to them is a revert, which may omit lines to remove access.
+                    required:
+                    - digest
+                    - until
                 required:
                 - settings
               samlSPMetadataSecretName:

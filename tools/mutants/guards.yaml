@@ -9,8 +9,8 @@ moorage/core/gate.py:
   tests: [tests/core/test_gate.py]
 moorage/keystone/backend/rollout/ldap_comparison.py:
   tests: [tests/keystone/backend/rollout/test_ldap_comparison.py]
-moorage/openstack/scripts/access_loss.py:
-  tests: [tests/keystone/backend/rollout/test_access_loss.py]
+moorage/openstack/scripts/access_change.py:
+  tests: [tests/keystone/backend/rollout/test_access_change.py]
 moorage/keystone/backend/settings/compare/ldap_options.py:
   tests: [tests/keystone/backend/settings/test_edit_warnings.py]
 moorage/keystone/backend/rollout/provider_comparison.py:

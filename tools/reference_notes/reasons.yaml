@@ -140,6 +140,7 @@ RoleRevoked: Moorage has revoked a role. The event is a warning if [someone else
 RoleRetained: A role that you removed stays, because [Moorage did not assign it](ldap.md#role-assignments). Revoke it yourself, or declare it again.
 UserRolesFound: Some users have direct roles, which Moorage [never revokes](ldap.md#own-all-roles). Review them.
 AccessReduced: An LDAP edit rolled out, and [some users lost access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
+AccessWidened: An LDAP edit rolled out, and [some users gained access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
 DirectoryProbeFailed: The directory failed its [health check](ldap.md#health-checks). Look up the reason that starts the message.
 KeystoneVulnerable: This release of Keystone has [a flaw that affects the backend](extra-options.md#vulnerable-keystone-releases). Upgrade Keystone.
 Connected, UserFound: Keystone can use the directory.

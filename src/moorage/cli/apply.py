@@ -67,7 +67,7 @@ def command(
     Example:  moorage apply --wait -f keystone.yaml
     """
     from moorage.app.apply import InvalidManifestsError, apply_manifests
-    from moorage.app.wait.applied import access_losses, prepare_wait
+    from moorage.app.wait.applied import access_changes, prepare_wait
     from moorage.cli.wait_loop import follow_change
 
     seconds = wait_seconds(timeout, wait=wait)
@@ -90,12 +90,12 @@ def command(
         if not wait or dry_run:
             return
         if resources := await prepare_wait(client, applied):
-            earlier = await access_losses(client, resources)
+            earlier = await access_changes(client, resources)
             await follow_change(client, resources, seconds, timeout)
 
-            for version, loss in (await access_losses(client, resources)).items():
+            for version, change in (await access_changes(client, resources)).items():
                 if version not in earlier:
-                    click.echo(printable(f"warning: {loss}"), err=True)
+                    click.echo(printable(f"warning: {change}"), err=True)
         else:
             print_note("nothing to wait for, because no Moorage resource uses these objects")
 

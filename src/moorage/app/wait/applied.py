@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import product
 
 from moorage.app.apply import Applied
 from moorage.app.selection import Named
 from moorage.app.systems import KINDS
 from moorage.app.triggers import request_fresh_status
 from moorage.core.meta import Key, is_terminating, key_of
-from moorage.keystone.backend.settings.compare.ldap_options import ACCESS_REDUCED
+from moorage.keystone.backend.settings.compare.ldap_options import ACCESS_EVENTS
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
@@ -38,19 +39,19 @@ async def prepare_wait(client: Client, applied: Sequence[Applied]) -> list[Named
     return list(dict.fromkeys([*declared, *users]))
 
 
-async def access_losses(client: Client, resources: Sequence[Named]) -> dict[str, str]:
-    """Return the events that count the users whom a backend's edits have locked out, by each event's version."""
+async def access_changes(client: Client, resources: Sequence[Named]) -> dict[str, str]:
+    """Return the events that count the users whose access a backend's edits have changed, by each event's version."""
     backends = {named.key for named in resources if named.resource.kind == BACKEND.kind}
 
-    losses = {}
-    for namespace in {key.namespace for key in backends}:
+    changes = {}
+    for namespace, reason in product({key.namespace for key in backends}, ACCESS_EVENTS):
         with suppress(Forbidden):
-            for event in (await client.list(CORE_EVENTS, namespace, fields=f"reason={ACCESS_REDUCED}")).items:
+            for event in (await client.list(CORE_EVENTS, namespace, fields=f"reason={reason}")).items:
                 key = Key(namespace, event["involvedObject"]["name"])
                 if key in backends:
-                    losses[event["metadata"]["resourceVersion"]] = f"{key}: {ACCESS_REDUCED}: {event['message']}"
+                    changes[event["metadata"]["resourceVersion"]] = f"{key}: {reason}: {event['message']}"
 
-    return losses
+    return changes
 
 
 async def _users_of(client: Client, inputs: set[Key]) -> list[Named]:

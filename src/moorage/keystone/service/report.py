@@ -26,7 +26,7 @@ from .backend_fault import backend_fault
 from .cache_replicas import NOT_SHARED
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
-from .directory_trials import loss_events
+from .directory_trials import access_events
 from .held import held_change
 from .probed_settings import PROBED_SETTINGS
 from .state import KeystoneState
@@ -196,7 +196,7 @@ def _backend_events(state: KeystoneState) -> Iterator[Event]:
 
 def _events(state: KeystoneState, reported: tuple[Condition, ...]) -> Iterator[Event]:
     yield from _backend_events(state)
-    yield from loss_events(state)
+    yield from access_events(state)
     extra = find(reported, EXTRA_CONFIG)
     known = find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):

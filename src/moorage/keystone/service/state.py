@@ -16,7 +16,7 @@ from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import CONFIG_MAP, JOB
-from moorage.openstack.scripts.access_loss import Loss
+from moorage.openstack.scripts.access_change import AccessChange
 from moorage.openstack.trial.database import is_move
 from moorage.openstack.trial.results import Results
 from moorage.runtime.children import Create, Refusal, Remove
@@ -53,7 +53,7 @@ class KeystoneState:
     events: tuple[Event, ...] = ()
     namespace_terminating: bool = False
     pod_failures: Mapping[str, str] = field(default_factory=dict)
-    trial_losses: Mapping[str, Loss] = field(default_factory=dict)
+    trial_changes: Mapping[str, AccessChange] = field(default_factory=dict)
     trial_results: Mapping[str, Results] = field(default_factory=dict)
     database_findings: Findings | None = None
     pods: tuple[JsonObject, ...] = field(default=(), repr=False)

@@ -402,6 +402,13 @@ class DomainConfigStatus(Model):
     failure: LookupFailure | None = field(None, doc="The last failure. Preserves its backoff across restarts.")
 
 
+class ReplacedSearch(Model):
+    """The LDAP search settings from before the last rollout."""
+
+    digest: str = field(doc="Identifies those settings.")
+    until: str = field(doc="Until this time, a return to them is a revert, which may omit lines to remove access.")
+
+
 class Accepted(Model):
     """The last settings that were not held back. They stay in effect while an edit is."""
 
@@ -415,6 +422,7 @@ class Accepted(Model):
     forced: bool | None = field(
         None, doc='Whether the force-rollout annotation was already "true", so that it forces no further change of IDs.'
     )
+    replaced_search: ReplacedSearch | None = field(None, doc="Lets a revert of the last LDAP edit roll out.")
 
 
 class AdoptedProvider(Model):

@@ -1,4 +1,4 @@
-"""Sample the people who can log in with a directory's settings, in a bounded number of searches.
+"""Sample the people who can log in before and after an edit of a directory's settings, in a bounded number of searches.
 
 The operator and the Job in Keystone's image both run this module, so it uses only the standard library.
 """
@@ -9,11 +9,11 @@ import re
 import time
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, islice
-from typing import NamedTuple
+from typing import NamedTuple, TypedDict
 
-from .access_loss import Access, Person
+from .access_change import Access, Person, Samples
 
 PEOPLE = 25
 """The size of a sample, to which each declared group adds one."""
@@ -21,6 +21,10 @@ SECONDS = 4
 """The time for each series of lookups. A slow directory gets a smaller sample."""
 _NAMES_PER_PERSON = 4
 """Many names belong to former or excluded users."""
+_SUSPECTS = 3
+"""The places in a sample for people whom the other options' filters exclude."""
+_SCAN_SECONDS = 2
+"""No index helps the server to find those people."""
 _NESTING_DEPTH = 3
 _ANY = "(objectClass=*)"
 _CONTAINERS = "(|(objectClass=organizationalUnit)(objectClass=container)(objectClass=nsContainer))"
@@ -33,33 +37,58 @@ class Found(NamedTuple):
     values: list[str]
 
 
-class SampledDirectory(ABC):
-    """A directory as one set of options shows it. `options` are Keystone's, with its defaults."""
+class Sought(TypedDict):
+    """The description of an edit.
 
-    def __init__(self, options: Mapping[str, str]) -> None:
-        self.options = options
+    `options` has Keystone's options with its defaults. `domain` are the declared ones, and `today` and `restored` are
+    present if they are to be compared. `likely_enabled` has a filter for each.
+    """
+
+    groups: list[str]
+    options: dict[str, dict[str, str]]
+    likely_enabled: dict[str, str]
+    has_other_source: bool
+    may_cut: bool
+    may_widen: bool
+    is_revert: bool
+
+
+class SampledDirectory(ABC):
+    """A directory as one set of options shows it."""
+
+    def __init__(self, sought: Sought, name: str) -> None:
+        self.options = sought["options"][name]
+        self.likely_enabled = sought["likely_enabled"][name]
+        self._known: dict[str, Person | None] = {}
 
     @abstractmethod
-    def search(self, base: str, scope: str, query: str, attribute: str, limit: int) -> list[Found]:
-        """`scope` is base, one or sub. A base that does not exist has no entries."""
+    def search(self, base: str, scope: str, query: str, attribute: str, limit: int, seconds: int = 0) -> list[Found]:
+        """`scope` is base, one or sub. A base that does not exist has no entries. `seconds` limits the server's time."""
 
     @abstractmethod
     def person(self, name: str) -> Person | None:
         """Return None unless somebody can log in with this name."""
 
-    def sample(self, declared_groups: Sequence[str], likely_enabled: str) -> Access:
-        """Take people from each declared group, and from the rest. `likely_enabled` is a filter."""
+    def sample(self, declared_groups: Sequence[str], other: SampledDirectory) -> Access:
+        """Take people whom the `other` options may exclude, people from each declared group, and some of the rest."""
         groups = self.groups(for_a_while(declared_groups))
         size = PEOPLE + len(groups)
 
-        members, *others = self.sources(groups.values(), likely_enabled, PEOPLE)
+        members, *others = self.sources(groups.values(), PEOPLE)
         one_of_each_group = islice(members, len(groups))
-        names = islice(chain(one_of_each_group, _in_turn([members, *others])), size * _NAMES_PER_PERSON)
+        candidates = chain(self._suspects(other), one_of_each_group, _in_turn([members, *others]))
+        names = islice(candidates, size * _NAMES_PER_PERSON)
         return Access(list(groups), dict(islice(self._people(for_a_while(names)), size)))
 
-    def look_up(self, today: Access) -> Access:
-        """Find the sampled groups and people, by the names that they have today."""
-        return Access(list(self.groups(today.groups)), dict(self._people(today.people)))
+    def look_up(self, groups: Iterable[str], names: Iterable[str]) -> Access:
+        return Access(list(self.groups(groups)), dict(self._people(names)))
+
+    def other_names(self, names: Iterable[str], other: SampledDirectory) -> Iterator[str]:
+        """Yield the login names that these users have with the other options, if those read another attribute."""
+        ours, theirs = self.options["user_name_attribute"], other.options["user_name_attribute"]
+        if ours != theirs:
+            for name in names:
+                yield from self._user_values(equals(ours, name), theirs, limit=1)
 
     def groups(self, names: Iterable[str]) -> dict[str, Found]:
         attribute = self.options["group_name_attribute"]
@@ -83,7 +112,7 @@ class SampledDirectory(ABC):
         id_attribute = self.options[f"{kind}_id_attribute"]
         return f"(&{condition}{declared}(objectClass={object_class})({id_attribute}=*))"
 
-    def sources(self, groups: Iterable[Found], likely_enabled: str, limit: int) -> list[Iterator[str]]:
+    def sources(self, groups: Iterable[Found], limit: int) -> list[Iterator[str]]:
         """Return lazy lists of user names, starting with that of the groups' members."""
         members = []
         for dn, _ in groups:
@@ -94,7 +123,7 @@ class SampledDirectory(ABC):
         sources = [_in_turn(members)]
         if self.is_on("user_enabled_emulation"):
             sources.append(self._members(*self.enabled_group, limit))
-        sources += (self._users(condition, limit) for condition in dict.fromkeys([likely_enabled, ""]))
+        sources += (self._users(condition, limit) for condition in dict.fromkeys([self.likely_enabled, ""]))
         if self.options["query_scope"] == "sub":
             sources.append(self._users_of_containers())
         return sources
@@ -112,9 +141,26 @@ class SampledDirectory(ABC):
     def _people(self, names: Iterable[str]) -> Iterator[tuple[str, Person]]:
         tried = set()
         for name in names:
-            if name not in tried and (person := self.person(name)):
+            if name not in self._known:
+                self._known[name] = self.person(name)
+            if name not in tried and (person := self._known[name]):
                 yield name, person
             tried.add(name)
+
+    def _suspects(self, other: SampledDirectory) -> list[str]:
+        """Search for users whom the other options exclude. A sample of a large directory would rarely have one."""
+        admitted = self.query("user", self.likely_enabled)
+        admitted_by_other = other.query("user", other.likely_enabled)
+        if admitted == admitted_by_other:
+            return []
+
+        condition = f"{self.likely_enabled}(!{admitted_by_other})"
+        return self._user_values(condition, self.options["user_name_attribute"], _SUSPECTS, _SCAN_SECONDS)
+
+    def _user_values(self, condition: str, attribute: str, limit: int, seconds: int = 0) -> list[str]:
+        base, scope = self.options["user_tree_dn"], self.options["query_scope"]
+        users = self.search(base, scope, self.query("user", condition), attribute, limit, seconds)
+        return [user.values[0] for user in users if user.values]
 
     def _values(self, dn: str, attribute: str) -> list[str]:
         return [value for entry in self.search(dn, "base", _ANY, attribute, 1) for value in entry.values]
@@ -145,6 +191,32 @@ class SampledDirectory(ABC):
         """The first entries of a tree may all be in one of its branches."""
         containers = self.search(self.options["user_tree_dn"], "sub", _CONTAINERS, "objectClass", PEOPLE)
         yield from _in_turn([self._users("", limit=3, base=container.dn) for container in containers])
+
+
+def compare(sought: Sought, directory: Callable[[str], SampledDirectory], sample: Access | None = None) -> Samples:
+    """Sample the people who can log in today and those who could afterwards, and look each up with both options.
+
+    `directory` opens the named options on the declared connection. Pass today's `sample` if it has another source.
+    """
+    today = directory("today")
+    declared = directory("domain")
+
+    before = sample or today.sample(sought["groups"], declared if sought["may_cut"] else today)
+    after = declared.look_up(before.groups, [*before.people, *today.other_names(before.people, declared)])
+
+    may_leave_nobody = not after.members if before.members else not after.people
+    if sought["may_widen"] or may_leave_nobody:
+        others = declared.sample(sought["groups"], today)
+        unseen = [name for name in others.people if name not in after.people]
+        names = [*unseen, *declared.other_names(unseen, today)]
+
+        before = before.joined(today.look_up([name for name in others.groups if name not in before.groups], names))
+        after = after.joined(others).joined(declared.look_up([], names))
+
+    samples = Samples(before, after, after)
+    if "restored" in sought["options"] and samples.affected:
+        return samples._replace(restored=directory("restored").look_up([], samples.affected))
+    return samples
 
 
 def equals(attribute: str, value: str) -> str:

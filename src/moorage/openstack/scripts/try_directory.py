@@ -1,4 +1,4 @@
-"""Test LDAP settings with Keystone's driver: whether anybody can log in, and who of today's users no longer can.
+"""Test LDAP settings with Keystone's driver: whether anybody can log in, and whose access changes.
 
 `ldap_trial.script_files` lists the files of the working directory. The driver's own lists read the whole directory, so
 bounded searches suggest names, and the driver looks each one up as it does for a login.
@@ -12,9 +12,9 @@ import multiprocessing
 import os
 import sys
 from contextlib import suppress
+from functools import cache
 from itertools import chain
 from pathlib import Path
-from typing import Any
 
 import keystone.conf
 import ldap
@@ -24,14 +24,15 @@ from oslo_config import cfg
 
 from keystone import exception
 
-from .access_loss import Access, Loss, Person, loss_of
-from .directory_sample import SECONDS, Found, SampledDirectory, for_a_while
+from .access_change import Access, Person, change_of
+from .directory_sample import SECONDS, Found, SampledDirectory, Sought, compare, for_a_while
 
 NAMES = 500
 """Most names from one search or group, until an enabled user is found."""
 SCOPES = {"base": ldap.SCOPE_BASE, "one": ldap.SCOPE_ONELEVEL, "sub": ldap.SCOPE_SUBTREE}
 END_OF_RESULTS = (
     ldap.SIZELIMIT_EXCEEDED,
+    ldap.TIMELIMIT_EXCEEDED,
     ldap.ADMINLIMIT_EXCEEDED,
     ldap.NO_SUCH_OBJECT,
     ldap.INVALID_DN_SYNTAX,
@@ -43,7 +44,7 @@ class DriverDirectory(SampledDirectory):
     """The directory with the options in `NAME.conf`."""
 
     def __init__(self, name: str) -> None:
-        super().__init__(read_sought()["options"][name])
+        super().__init__(read_sought(), name)
 
         config = cfg.ConfigOpts()
         keystone.conf.configure(config)
@@ -56,11 +57,13 @@ class DriverDirectory(SampledDirectory):
             config.set_override("tls_cacertfile", "ca.pem", "ldap")
         self.driver = Identity(config)
 
-    def search(self, base: str, scope: str, query: str, attribute: str, limit: int) -> list[Found]:
+    def search(self, base: str, scope: str, query: str, attribute: str, limit: int, seconds: int = 0) -> list[Found]:
         """Read one entry at a time, because the library drops a whole result that reaches its size limit."""
         found = []
         with self.driver.user.get_connection() as handler, suppress(*END_OF_RESULTS):
-            search = handler.conn.search_ext(base, SCOPES[scope], query, [attribute], sizelimit=limit)
+            search = handler.conn.search_ext(
+                base, SCOPES[scope], query, [attribute], timeout=seconds or -1, sizelimit=limit
+            )
             while entries := handler.conn.result3(search, all=0)[1]:
                 dn, attributes = entries[0]
                 if dn:  # a reference has none
@@ -80,17 +83,18 @@ class DriverDirectory(SampledDirectory):
         return Person(user["id"], frozenset(group["name"].lower() for group in groups))
 
 
-def read_sought() -> Any:
-    return json.loads(Path("sought.json").read_text())
+def read_sought() -> Sought:
+    sought: Sought = json.loads(Path("sought.json").read_text())
+    return sought
 
 
-def find_anybody(directory: DriverDirectory, sought: dict[str, Any]) -> tuple[int, str]:
+def find_anybody(directory: DriverDirectory, sought: Sought) -> tuple[int, str]:
     """Search with the tested options, because an edit may deliberately exclude everyone in today's sample."""
     groups = directory.groups(for_a_while(sought["groups"])).values()
     group_names = {group.values[0].lower() for group in groups}
     result = 1, "finds no enabled user (check spec.ldap.users, and user_enabled_* in spec.extraOptions)"
 
-    for source in directory.sources(groups, sought["likelyEnabled"], NAMES):
+    for source in directory.sources(groups, NAMES):
         for person in filter(None, map(directory.person, for_a_while(source))):
             if not sought["groups"] or person.groups & group_names:
                 return 0, "finds an enabled user"
@@ -111,9 +115,9 @@ def sample_served_directory() -> Access | None:
 
     def sample() -> None:
         os.chdir("../served")
-        sought = read_sought()
         with suppress(Exception):
-            writer.send(DriverDirectory("domain").sample(sought["groups"], sought["likelyEnabled"]))
+            served = DriverDirectory("domain")
+            writer.send(served.sample(read_sought()["groups"], served))
 
     child = multiprocessing.get_context("fork").Process(target=sample)
     child.start()
@@ -126,20 +130,12 @@ def sample_served_directory() -> Access | None:
         child.kill()
 
 
-def compare(directory: DriverDirectory, today: Access | None, sought: dict[str, Any]) -> Loss:
-    today = today or DriverDirectory("today").sample(sought["groups"], sought["likelyEnabledToday"])
-    declared = directory.look_up(today)
-
-    may_be_omission = "restored" in sought["options"] and declared != today
-    restored = DriverDirectory("restored").look_up(today) if may_be_omission else declared
-    return loss_of(today, declared, restored)
-
-
 def examine(report: Path) -> tuple[int, str]:
     sought = read_sought()
-    today = sample_served_directory() if sought.get("hasOtherSource") else None
+    today = sample_served_directory() if sought["has_other_source"] else None
 
-    directory = DriverDirectory("domain")
+    open_directory = cache(DriverDirectory)
+    directory = open_directory("domain")
     with directory.driver.user.get_connection(end_user_auth=True):  # logins have a pool of their own
         pass
 
@@ -147,9 +143,9 @@ def examine(report: Path) -> tuple[int, str]:
     if code == 1 or "today" not in sought["options"]:
         return code, finding
 
-    loss = compare(directory, today, sought)
-    report.write_bytes(json.dumps(loss._asdict(), ensure_ascii=False).encode())
-    return (1, f"must not get these settings: {loss.summary}") if loss.is_mistake else (code, finding)
+    change = change_of(compare(sought, open_directory, today), is_revert=sought["is_revert"])
+    report.write_bytes(json.dumps(change._asdict(), ensure_ascii=False).encode())
+    return (1, f"must not get these settings: {change.summary}") if change.is_mistake else (code, finding)
 
 
 def main(report: Path) -> tuple[int, str]:

@@ -22,7 +22,7 @@ from moorage.keystone.backend.rollout.ldap_trial import script_files
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.variant import ENABLED_DEFAULTS
 from moorage.keystone.service.directory_trials import SCRIPTS
-from moorage.openstack.scripts.access_loss import Loss, loss_of
+from moorage.openstack.scripts.access_change import AccessChange, change_of
 from moorage.openstack.trial.job import script
 from moorage.render.ini import read_ini
 
@@ -102,21 +102,21 @@ def run_script(folder, edit, release=30, ca=None):
             (folder / "state" / role / name).write_bytes(content)
 
     packages = RELEASES[0].keystone_packages() if release == 25 else None
-    command = [*sandbox(image(packages), folder, packages), "env", "-C", "new", *script(*SCRIPTS), "../loss.json"]
+    command = [*sandbox(image(packages), folder, packages), "env", "-C", "new", *script(*SCRIPTS), "../change.json"]
     return subprocess.run(command, capture_output=True, text=True, timeout=40, check=False)
 
 
-def loss_in_job(folder, edit, release=30):
+def change_in_job(folder, edit, release=30):
     result = run_script(folder, edit, release)
-    assert (folder / "state/loss.json").exists(), result.stderr
+    assert (folder / "state/change.json").exists(), result.stderr
 
-    loss = Loss(**json.loads((folder / "state/loss.json").read_text()))
-    assert (result.returncode == 1) == loss.is_mistake, result.stderr
-    return loss
+    change = AccessChange(**json.loads((folder / "state/change.json").read_text()))
+    assert (result.returncode == 1) == change.is_mistake, result.stderr
+    return change
 
 
-def estimated_loss(edit):
-    return loss_of(*estimate(target_of(edit.spec.ldap, {}, BIND, None), edit))
+def estimated_change(edit):
+    return change_of(estimate(target_of(edit.spec.ldap, {}, BIND, None), edit), is_revert=False)
 
 
 def edit_at(url, before, after):
@@ -134,6 +134,9 @@ EDITS = {
     "a lost scope, with one late user in a branch": (SUB, {}, "'late(1)'", True),
     "a narrower filter": ({}, {"user_filter": "(!(uid=u1999))"}, "1 of 26", False),
     "a filter that also excludes the branch": (SUB, {"user_filter": "(uid=u*)"}, "'late(1)'", False),
+    "a lost filter, with one outsider": ({"user_filter": "(!(uid=u1000))"}, {}, "gain a login ('u1000')", True),
+    "a lost lock flag": (SUB | {"user_enabled_attribute": "title"} | ENABLED_DEFAULTS, SUB, "'late(1)'", True),
+    "a wider scope": ({}, SUB, "gain a login ('late(1)')", False),
     "a hidden group": ({}, {"group_filter": "(cn=other)"}, "'staff'", True),
     "fewer members": ({}, BY_ID, "'u1998'", False),
     "a group of enabled users": ({}, ENABLED_GROUP, "24 of 26", False),
@@ -143,25 +146,25 @@ EDITS = {
 
 @pytest.mark.parametrize("release", [30, 25])
 @pytest.mark.parametrize(("before", "after", "named", "is_mistake"), EDITS.values(), ids=EDITS)
-def test_driver_and_estimate_find_the_same_loss(directory, tmp_path, release, before, after, named, is_mistake):
+def test_driver_and_estimate_find_the_same_change(directory, tmp_path, release, before, after, named, is_mistake):
     edit = edit_at(directory.url, before, after)
 
-    loss = loss_in_job(tmp_path, edit, release)
+    change = change_in_job(tmp_path, edit, release)
 
-    assert (named in loss.summary, bool(loss.summary), loss.is_mistake) == (True, bool(named), is_mistake), loss
-    assert estimated_loss(edit) == loss
+    assert (named in change.summary, bool(change.summary), change.is_mistake) == (True, bool(named), is_mistake), change
+    assert estimated_change(edit) == change
 
 
 def test_people_are_sampled_at_the_served_address(directory, tmp_path):
     with corp(tmp_path / "replica", users=1999, more_ldif=GROUP) as stale:
-        loss = loss_in_job(tmp_path, edit_at(directory.url, {}, {"url": stale.url}))
+        change = change_in_job(tmp_path, edit_at(directory.url, {}, {"url": stale.url}))
 
-    assert ("'u1999'" in loss.summary, loss.is_mistake) == (True, False)
+    assert ("'u1999'" in change.summary, change.is_mistake) == (True, False)
 
 
 def test_served_address_that_hangs_holds_nothing(directory, tmp_path):
     with silent_server() as silent:
-        assert loss_in_job(tmp_path, edit_at(directory.url, {"url": silent}, {})) == Loss()
+        assert change_in_job(tmp_path, edit_at(directory.url, {"url": silent}, {})) == AccessChange()
 
 
 def test_requests_do_not_grow_with_the_directory(tmp_path):
@@ -176,8 +179,8 @@ def test_requests_do_not_grow_with_the_directory(tmp_path):
             stack.callback(relay.stop)
 
             edit = edit_at(f"ldap://{relay.address}", {}, {"user_filter": "(!(uid=u0))"})
-            assert "'u0'" in loss_in_job(folder, edit).summary
-            assert "'u0'" in estimated_loss(edit).summary
+            assert "'u0'" in change_in_job(folder, edit).summary
+            assert "'u0'" in estimated_change(edit).summary
             return sum(1 for data in sent if SEARCH_REQUEST.match(data))
 
     assert 0 < searches(100_000) <= searches(1000)

@@ -12,7 +12,7 @@ from moorage.keystone.backend.settings.compare.ldap_options import access_warnin
 from moorage.keystone.backend.settings.mappings.rule_edits import rule_edit_warnings
 from moorage.keystone.types.backend import KIND
 from moorage.keystone.types.federation import DEFAULT_SCOPES, MappingRule
-from moorage.openstack.scripts.access_loss import Loss
+from moorage.openstack.scripts.access_change import AccessChange
 
 SUB = {"query_scope": "sub"}
 GROUPS = {"group_tree_dn": f"ou=groups,{CORP}"}
@@ -87,23 +87,106 @@ def test_people_are_sampled_unless_only_the_connection_changes(change, needs_sam
 def test_objection_names_what_to_correct():
     edit = options_edit(SUB, NO_NAME)
 
-    omission = edit.objection(Loss("many", is_by_omission=True))
+    omission = edit.objection(AccessChange("many", omission_cuts=True))
     assert f"{SCOPE} (now sub, default one), spec.ldap.users.nameAttribute (now uid, default sn)" in omission
-    assert SCOPE not in edit.objection(Loss("many", hides_group=True))
+    assert SCOPE not in edit.objection(AccessChange("many", hides_group=True))
+
+
+@pytest.mark.parametrize(
+    ("mistake", "named", "unnamed"),
+    [
+        ("omission_cuts", ["LOSSES", "should lose"], ["GAINS"]),
+        ("omission_widens", ["GAINS", "should get", "default (objectClass=*)"], ["LOSSES"]),
+        ("hides_group", ["LOSSES", "spec.groups"], ["GAINS", "omit"]),
+    ],
+)
+def test_objection_names_the_direction_of_the_mistake(mistake, named, unnamed):
+    objection = options_edit(only("(a=1)"), {}).objection(AccessChange("LOSSES", "GAINS", **{mistake: True}))
+
+    assert [word for word in (*named, *unnamed) if word in objection] == named
+
+
+@pytest.mark.parametrize(
+    ("after", "change", "reasons", "names_cache"),
+    [
+        (FLAG, AccessChange("some"), ["AccessReduced"], True),
+        ({"user_attribute_ignore": "enabled"}, AccessChange("some"), ["AccessReduced"], True),
+        (FLAG, AccessChange(gains="some"), ["AccessWidened"], False),
+        (FLAG, AccessChange(), [], False),
+        (only("(a=1)"), AccessChange("some", "some"), ["AccessReduced", "AccessWidened"], False),
+    ],
+)
+def test_events_count_each_direction_and_give_the_delay_of_a_flag(after, change, reasons, names_cache):
+    warnings = options_edit({}, after).warnings(change)
+
+    assert list(warnings) == reasons
+    assert all(message.startswith("some") for message in warnings.values())
+    assert ("expiration_time" in str(warnings)) is names_cache
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "omits_restriction"),
+    [(only("(a=1)"), {}, True), (FLAG, {}, True), (SUB, {}, False), (only("(a=1)"), only("(a=*)"), False)],
+)
+def test_lost_restriction_is_recognized_without_a_test(before, after, omits_restriction):
+    assert options_edit(before, after).omits_restriction is omits_restriction
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "names"),
+    [({}, {"page_size": "5"}, "domain"), ({}, SUB, "domain today"), (SUB, {}, "domain today restored")],
+)
+def test_only_the_needed_options_are_tested(before, after, names):
+    edit = options_edit(before, after)
+    every = {"domain": edit.declared, "today": edit.today, "restored": edit.restored}
+
+    assert edit.sections == {name: every[name] for name in names.split()}
+
+
+MASK = {"user_enabled_mask": "2", "user_enabled_default": "512"}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "loses", "gains"),
+    [
+        (FLAG, {}, False, True),
+        (MASK | FLAG, MASK, False, True),
+        (only("(a=1)"), {}, False, True),
+        ({}, FLAG, True, False),
+        (SUB, {}, True, False),
+        (only("(!(b=1))"), only("(!(|(b=1)(b=2)))"), True, False),
+        (SUB, SUB | {"user_tree_dn": f"ou=staff,ou=people,{CORP}"}, True, False),
+        (MASK | FLAG, FLAG | {"user_enabled_default": "512"}, True, True),
+        (only("(a=1)"), only("(a=2)"), True, True),
+    ],
+)
+def test_warning_names_only_the_possible_directions(before, after, loses, gains):
+    (warning,) = access_warnings(ldap_spec(**before), ldap_spec(**after))
+
+    assert ("may lose" in warning, "may get access" in warning) == (loses, gains)
 
 
 WARNINGS = {
-    "a lost name attribute": ({}, NO_NAME, ["spec.ldap.users.nameAttribute: was removed", "(sn)", "their login"]),
+    "a lost name attribute": (
+        {},
+        NO_NAME,
+        ["spec.ldap.users.nameAttribute: was removed", "default, sn,", "their login"],
+    ),
     "a lost scope": (SUB, {}, [f"{SCOPE}: was removed"]),
     "a stated scope": (SUB, {"query_scope": "one"}, [f"{SCOPE}: changes to one"]),
     "a wider scope": ({}, SUB, None),
-    "a lost filter": (only("(a=1)"), {}, [FILTER, "(none)", "more users"]),
+    "a lost filter": (only("(a=1)"), {}, [FILTER, "(objectClass=*)", "more users"]),
     "a first filter": ({}, only("(a=1)"), [FILTER]),
     "one more alternative": (only("(&(a=1)(b=1))"), only("(&(a=1)(|(b=1)(b=2)))"), None),
     "one alternative less": (only("(|(b=1)(b=2))"), only("(b=1)"), [FILTER]),
     "one more exclusion": (only("(!(b=1))"), only("(!(|(b=1)(b=2)))"), [FILTER]),
     "a first flag": (SUB, SUB | FLAG, ["spec.extraOptions[user_enabled_attribute]"]),
-    "a lost flag": (FLAG, {}, ["spec.extraOptions[user_enabled_attribute]: was removed"]),
+    "a lost flag": (FLAG, {}, ["[user_enabled_attribute]: was removed", "every user counts", "disabled users"]),
+    "a lost part of a flag": (FLAG | {"user_enabled_default": "false"}, FLAG, ["default, true,", "disabled users"]),
+    "a lost scope without a flag": (SUB, {}, ["default, one,"]),
+    "a name in mixed case": ({}, {"user_name_attribute": "displayName"}, ["changes to displayName"]),
+    "a lost list": ({"user_attribute_ignore": "x"}, {"user_attribute_ignore": ""}, ["changes to none"]),
+    "an exclusion that is withdrawn": (only("(!(|(b=1)(b=2)))"), only("(!(b=1))"), None),
     "a lost mail attribute": ({"user_mail_attribute": "title"}, {}, None),
     "another server": ({}, {"url": "ldap://other.test"}, None),
     "another ID, which has its own warning": (GROUPS, GROUPS | {"group_id_attribute": "ou"}, None),

@@ -21,7 +21,11 @@ STAFF = {"group": {"id": "staff"}}
         ("user_tree_dn", "OU=People, dc=x", "ou=people,dc=x", set()),
         ("suffix", "dc=x", "dc=y", {WIDENS, CUTS}),
         ("user_enabled_mask", 2, "2", set()),
-        ("user_enabled_mask", 2, None, {WIDENS, CUTS}),
+        ("user_enabled_mask", 2, None, {WIDENS}),  # without a numeric default, Keystone could read no user
+        ("user_enabled_attribute", "active", None, {WIDENS}),
+        ("user_enabled_attribute", "active", "locked", {WIDENS, CUTS}),
+        ("user_enabled_emulation", None, True, {CUTS}),
+        ("user_filter", "(!(a=1))", "(!(|(a=1)(a=2)))", {CUTS}),
         ("user_enabled_invert", None, "no", set()),
         ("query_scope", None, "sub", {WIDENS}),
         ("url", "ldap://a:389/", "ldaps://a,ldaps://b", set()),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, Final, TypeVar
 
@@ -105,6 +106,7 @@ class BackendState(ABC):
     desired: Projection
     mount: Mount
     delivery: Delivery
+    now: datetime
     admin_fault: str = ""
     lookup: Lookup | Unknown | None = None
     roles: Roles = field(default_factory=Roles)

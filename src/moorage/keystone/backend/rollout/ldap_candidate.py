@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from datetime import datetime
 
 from moorage.core.digest import content_hash, json_digest
 from moorage.core.edits import is_forced
@@ -10,7 +11,7 @@ from moorage.core.meta import Key
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
 from moorage.keystone.backend.render import Projection, project, secret_names
-from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key, credentials
+from moorage.keystone.backend.settings.ldap.variant import credentials
 from moorage.keystone.backend.settings.render_inputs import STAND_IN, Data, Fault, RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
@@ -18,7 +19,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .ldap_files import MountedConfig, mounted_config
 from .ldap_trial import DirectoryTrial, trial_of
-from .observe_files import data_of, domains_secret
+from .observe_files import ldap_files
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,23 +72,25 @@ def candidate_of(
     if forced or (inputs.external is not None and inputs.external.domain_config == "API"):
         return Candidate(backend, target, revision, None)
 
-    mounted = _mounted_files(ctx, backend)
+    mounted = ldap_files(ctx, backend)
     replaces = _replaced_config(backend, inputs, desired, mounted)
     if replaces is None:
         return Candidate(backend, target, revision, None, is_first=not mounted)
 
     settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
     candidate = Candidate(backend, target, revision, replaces, settings=settings)
-    return replace(candidate, trial=_trial_of(candidate, replaces, desired or project(backend, inputs)))
+    return replace(candidate, trial=_trial_of(candidate, replaces, desired or project(backend, inputs), ctx.now()))
 
 
-def _trial_of(candidate: Candidate, mounted: MountedConfig, desired: Projection) -> DirectoryTrial | None:
+def _trial_of(
+    candidate: Candidate, mounted: MountedConfig, desired: Projection, now: datetime
+) -> DirectoryTrial | None:
     """A renewal of the domain changes only a comment, which `mounted` already has."""
     backend = candidate.backend
     if backend.spec.keystone_ref.is_external or isinstance(desired, Fault) or desired.stands_in(mounted.files):
         return None
 
-    return trial_of(backend, candidate.target, mounted.files, desired.files)
+    return trial_of(backend, candidate.target, mounted.files, desired.files, now)
 
 
 def mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:
@@ -108,11 +111,6 @@ def revision_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
 def _secret_versions(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> list[str]:
     secrets = [ctx.cache.get(SECRETS, Key(backend.metadata.namespace, name)) for name in secret_names(backend)]
     return [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
-
-
-def _mounted_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Data | None:
-    domain = backend.spec.domain.name
-    return data_of(ctx, backend.metadata.namespace, domains_secret(ctx, backend), (conf_key(domain), ca_key(domain)))
 
 
 def _replaced_config(

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS, OWNED, BindCredentials, ca_key, conf_key
 from moorage.keystone.backend.settings.render_inputs import Data
-from moorage.keystone.types.backend import Ldap
+from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap
 from moorage.render.ini import read_ini
 
 
@@ -39,6 +39,25 @@ def mounted_config(domain: str, mounted: Data, desired: Data) -> MountedConfig |
     lines += [line for line in desired[key].splitlines(keepends=True) if line.startswith(b"#")]
     extra = {name: value for name, value in options.items() if name not in OWNED}
     return MountedConfig({**mounted, key: b"".join(lines)}, ldap, extra, credentials, ca)
+
+
+def with_mounted_secrets(
+    backend: KeystoneIdentityBackend, secrets: dict[str, Data | None], mounted: Data
+) -> dict[str, Data | None]:
+    """Replace the contents of a backend's Secrets with the values in its mounted files, if it has any."""
+    ldap = backend.spec.ldap
+    config = mounted_config(backend.spec.domain.name, mounted, mounted)
+    if ldap is None or config is None:
+        return secrets
+
+    name = ldap.bind_credentials_secret_ref.name
+    bind = {"username": config.credentials.username.encode(), "password": config.credentials.password.encode()}
+    secrets = secrets | {name: {**(secrets[name] or {}), **bind}}
+
+    if ldap.tls and config.ca:
+        name = ldap.tls.ca_bundle_secret_ref.name
+        secrets[name] = {**(secrets[name] or {}), "ca.crt": config.ca}
+    return secrets
 
 
 def _spec(options: dict[str, str], *, has_ca: bool) -> Ldap:

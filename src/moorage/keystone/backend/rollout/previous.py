@@ -17,7 +17,7 @@ from moorage.keystone.backend.clients.federation.metadata_cache import Source
 from moorage.keystone.backend.render import Projected, project, secret_names
 from moorage.keystone.backend.settings.compare.edits import renames
 from moorage.keystone.backend.settings.compare.precedence import NEW, serving_rank
-from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key, renewals
+from moorage.keystone.backend.settings.ldap.variant import conf_key, renewals
 from moorage.keystone.backend.settings.oidc import metadata as metadata_oidc
 from moorage.keystone.backend.settings.render_inputs import Data, Document, Expired, Fault, RenderInputs, ServedFiles
 from moorage.keystone.backend.settings.saml import metadata as metadata_saml
@@ -28,7 +28,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .identity_gate import accepted_backend
 from .ldap_files import mounted_config
-from .observe_files import data_of, domains_secret, served_files
+from .observe_files import data_of, ldap_files, served_files
 from .provider_cas import served_authorities
 from .provider_metadata import CA_KEY, origin, source_of
 from .removals import with_fields, with_narrower_rules, with_shorter_sessions, without_removed_clients
@@ -55,8 +55,7 @@ def _ldap(ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: Rende
         return None  # a file for its domain is another backend's
 
     domain = backend.spec.domain.name
-    files = data_of(ctx, backend.metadata.namespace, domains_secret(ctx, backend), (conf_key(domain), ca_key(domain)))
-    config = mounted_config(domain, files or {}, {conf_key(domain): renewals(backend)})
+    config = mounted_config(domain, ldap_files(ctx, backend) or {}, {conf_key(domain): renewals(backend)})
     if config is None:
         return None
     return Previous(with_fields(backend, ldap=config.ldap, extra_options=config.extra), inputs, config.files)

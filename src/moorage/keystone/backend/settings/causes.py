@@ -34,6 +34,9 @@ DIRECTORY: Final = (DIRECTORY_PENDING, DIRECTORY_REJECTS, FIRST_BIND_REFUSED)
 ADOPTION_DIFFERS: Final = "AdoptionDiffers"
 TRIAL_FAILED: Final = "TrialFailed"
 
+REMOVAL_REJECTED: Final = "RemovalRejected"
+"""A part of a held LDAP edit that only removes access has failed its own test."""
+
 REMOVES_ASSIGNMENTS: Final = "RemovesAssignments"
 """Only the mapping's schema version is held back."""
 REVOKES_ROLES: Final = "RevokesRoles"

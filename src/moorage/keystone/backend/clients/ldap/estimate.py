@@ -5,19 +5,21 @@ Keystone's API has no bounded list of users or members, and a plan must not crea
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Sequence
+from functools import partial
+from typing import Any, Final
 
 from ldap3 import BASE, DEREF_NEVER, LEVEL, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.core.exceptions import LDAPException
 
 from moorage.keystone.backend.settings.assignments import group_names
+from moorage.keystone.backend.settings.compare.effects import Effect
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.stored import effective_options
 from moorage.keystone.types.federation import MAX_GROUPS
-from moorage.openstack.scripts.access_loss import Access, Person
-from moorage.openstack.scripts.directory_sample import Found, SampledDirectory, equals
+from moorage.openstack.scripts.access_change import Person, Samples
+from moorage.openstack.scripts.directory_sample import Found, SampledDirectory, Sought, compare, equals
 
 from .connection import ConnectionFailed, bound
 from .products import Product, read_root_entry
@@ -28,6 +30,7 @@ _SCOPES: Final = {"base": BASE, "one": LEVEL, "sub": SUBTREE}
 _ANSWERED: Final = (
     results.RESULT_SUCCESS,
     results.RESULT_SIZE_LIMIT_EXCEEDED,
+    results.RESULT_TIME_LIMIT_EXCEEDED,
     results.RESULT_ADMIN_LIMIT_EXCEEDED,
     results.RESULT_NO_SUCH_OBJECT,
     results.RESULT_INVALID_DN_SYNTAX,
@@ -35,46 +38,43 @@ _ANSWERED: Final = (
 )
 
 
-class Estimate(NamedTuple):
-    """The arguments of `loss_of`."""
-
-    today: Access
-    declared: Access
-    restored: Access
-
-
-def estimate(server: Target, edit: OptionsEdit) -> Estimate | None:
+def estimate(server: Target, edit: OptionsEdit) -> Samples | None:
     """Return None if the directory fails a search. This blocks, and binds once."""
+    sought = sought_in(edit)
     try:
         with bound(server, server.urls[0]) as connection:
-            return _estimate(connection, edit)
+            product = read_root_entry(connection).product
+            connection.raise_exceptions = False
+            connection.auto_range = False  # Active Directory would get one request for every 1,500 members
+            return compare(sought, partial(_Directory, connection, product, sought))
     except ConnectionFailed:
         return None
 
 
-def _estimate(connection: Connection, edit: OptionsEdit) -> Estimate:
-    product = read_root_entry(connection).product
-    connection.raise_exceptions = False
-    connection.auto_range = False  # Active Directory would get one request for every 1,500 members
-
-    today = _Directory(connection, product, edit.today).sample(group_names(edit.spec), enabled_filter(edit.today))
-    declared = _Directory(connection, product, edit.declared).look_up(today)
-
-    may_be_omission = bool(edit.omitted) and declared != today
-    restored = _Directory(connection, product, edit.restored).look_up(today) if may_be_omission else declared
-    return Estimate(today, declared, restored)
+def sought_in(edit: OptionsEdit) -> Sought:
+    """Describe an edit to the code that samples a directory."""
+    effects = {effect for name in edit.changed for effect in edit.effects(name)}
+    return Sought(
+        groups=[*group_names(edit.spec)],
+        options={name: effective_options({"ldap": section}) for name, section in edit.sections.items()},
+        likely_enabled={name: enabled_filter(section) for name, section in edit.sections.items()},
+        has_other_source=edit.has_other_source,
+        may_cut=Effect.CUTS_ACCESS in effects,
+        may_widen=Effect.WIDENS_ACCESS in effects,
+        is_revert=edit.is_revert,
+    )
 
 
 class _Directory(SampledDirectory):
-    def __init__(self, connection: Connection, product: Product, options: Mapping[str, str]) -> None:
-        super().__init__(effective_options({"ldap": options}))
+    def __init__(self, connection: Connection, product: Product, sought: Sought, name: str) -> None:
+        super().__init__(sought, name)
         self._connection = connection
         self._product = product
 
-    def search(self, base: str, scope: str, query: str, attribute: str, limit: int) -> list[Found]:
+    def search(self, base: str, scope: str, query: str, attribute: str, limit: int, seconds: int = 0) -> list[Found]:
         return [
             Found(entry["dn"], [value for values in entry["raw_attributes"].values() for value in _texts(values)])
-            for entry in self._entries(base, scope, query, [attribute], limit)
+            for entry in self._entries(base, scope, query, [attribute], limit, seconds)
         ]
 
     def person(self, name: str) -> Person | None:
@@ -107,13 +107,15 @@ class _Directory(SampledDirectory):
             return flag.isdecimal() and int(flag) & mask != mask
         return (flag.lower() == "true") != self.is_on("user_enabled_invert")
 
-    def _entries(self, base: str, scope: str, query: str, attributes: list[str], limit: int) -> list[dict[str, Any]]:
+    def _entries(
+        self, base: str, scope: str, query: str, attributes: list[str], limit: int, seconds: int = 0
+    ) -> list[dict[str, Any]]:
         """Samba ignores a search's size limit, but not its page size."""
         connection = self._connection
         size = {"paged_size" if self._product is Product.ACTIVE_DIRECTORY else "size_limit": limit}
         aliases = DEREFERENCE.get(self.options["alias_dereferencing"], DEREF_NEVER)
 
-        connection.search(base, query, _SCOPES[scope], aliases, attributes=attributes, **size)
+        connection.search(base, query, _SCOPES[scope], aliases, attributes=attributes, time_limit=seconds, **size)
         if connection.result["result"] not in _ANSWERED:
             raise LDAPException(connection.result["description"])
         return [item for item in connection.response or () if item["type"] == "searchResEntry"]

@@ -14,7 +14,7 @@ from moorage.runtime.rules import Unknown
 
 
 def declared_settings_are_served(state: BackendState) -> RuleResult:
-    return causes.outcome_of(state.held_for(*causes.EDITS, *causes.FAULTS), after=POLL)
+    return causes.outcome_of(state.held_for(*causes.EDITS, *causes.FAULTS, causes.TRIAL_FAILED), after=POLL)
 
 
 def configuration_renders(state: BackendState) -> RuleResult:

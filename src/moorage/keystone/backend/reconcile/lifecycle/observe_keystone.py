@@ -20,6 +20,7 @@ from moorage.keystone.backend.reconcile.adoption.succession import with_claimed_
 from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, State, own_ids
 from moorage.keystone.backend.render import VARIANTS, project
 from moorage.keystone.backend.rollout.delivery import Delivery
+from moorage.keystone.backend.rollout.ldap_removals import Removal
 from moorage.keystone.backend.rollout.observe_files import data_of, external_keystone, mount_of
 from moorage.keystone.backend.rollout.observe_pods import old_pods_remain
 from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, keystone_key, keystone_type
@@ -37,17 +38,18 @@ from .observe_conflicts import conflicts_of, successors_of
 
 
 class Subject(NamedTuple):
-    """A stored backend. `served` has the previous settings if the spec alone shows that its edit is `held`."""
+    """A stored backend. `served` has the previous settings if the gate finds that its edit is `held`."""
 
     obj: JsonObject
     declared: KeystoneIdentityBackend
     served: KeystoneIdentityBackend
     held: HeldChange | None
+    removal: Removal | None
 
 
 def read_state(ctx: ReconcileContext, source: type[State], subject: Subject, inputs: RenderInputs) -> State:
     """This reads only the cache."""
-    obj, declared, backend, held = subject
+    obj, declared, backend, held, _ = subject
     cloud = external_keystone(ctx, backend)
     keystone = _keystone(ctx, backend)
     desired = project(backend, inputs)
@@ -61,6 +63,7 @@ def read_state(ctx: ReconcileContext, source: type[State], subject: Subject, inp
         desired,
         mount,
         _delivery(backend, cloud),
+        ctx.now(),
         held=held,
         keystone_health=health_of(ctx.cache.get(keystone_type(obj), keystone_key(obj)) or {}),
         other_kind_exists=is_missing and bool(ctx.cache.get(EXTERNAL_KEYSTONES, keystone_key(obj))),

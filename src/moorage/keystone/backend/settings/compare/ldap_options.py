@@ -1,6 +1,6 @@
 """Tell the values that an LDAP edit states from those that it omits, and word the warnings and holds for both.
 
-A stated value that locks users out is a removal of access. An omitted one may only be a lost line.
+A stated value that changes who has access is deliberate. An omitted one may only be a lost line.
 """
 
 from __future__ import annotations
@@ -20,12 +20,17 @@ from moorage.keystone.backend.settings.ldap.variant import (
     section,
 )
 from moorage.keystone.types.backend import Spec
-from moorage.openstack.scripts.access_loss import Loss
+from moorage.openstack.scripts.access_change import AccessChange
 
-from .effects import Effect, of_option
+from .effects import Effect, enables_everyone, of_option
 
 ACCESS_REDUCED: Final = "AccessReduced"
-"""The reason of the event that counts the users who lose access through an edit."""
+ACCESS_WIDENED: Final = "AccessWidened"
+ACCESS_EVENTS: Final = (ACCESS_REDUCED, ACCESS_WIDENED)
+"""The reasons of the events that count the users who lose or gain access through an edit."""
+_CACHE_DELAY: Final = (
+    "Keystone's cache can admit disabled users until [cache] expiration_time has passed (10 minutes by default)"
+)
 _SEARCH_PREFIXES: Final = ("user_", "group_", "suffix", "query_scope", "alias_dereferencing")
 """These options say which entries Keystone finds. All others say how it connects."""
 _PATHS: Final = {option.name: option.path for option in OPTIONS}
@@ -34,11 +39,20 @@ _NO_CREDENTIALS: Final = BindCredentials("", "")
 
 @dataclass(frozen=True)
 class OptionsEdit:
-    """The `[ldap]` section in effect, and the one that `spec` declares."""
+    """The `[ldap]` section in effect, and the one that `spec` declares.
+
+    `is_revert` means that the edit returns to the search from before the last rollout.
+    """
 
     served: Mapping[str, str] = field(repr=False)
     declared: Mapping[str, str] = field(repr=False)
     spec: Spec
+    is_revert: bool = False
+
+    @classmethod
+    def between(cls, old: Spec, new: Spec) -> OptionsEdit:
+        """Compare two manifests of an LDAP backend, without their Secrets."""
+        return cls(_section_of(old), _section_of(new), new)
 
     @cached_property
     def before(self) -> dict[str, str]:
@@ -67,6 +81,15 @@ class OptionsEdit:
         return [name for name in self.changed if name in dropped]
 
     @property
+    def omits_restriction(self) -> bool:
+        """Whether a lost line may let more users in. Such an edit must pass its test, even during an outage."""
+        return any(Effect.WIDENS_ACCESS in self.effects(name) for name in self.omitted)
+
+    @property
+    def changes_enabled_flag(self) -> bool:
+        return any(name.startswith(ENABLED_PREFIX) or name == "user_attribute_ignore" for name in self.changed)
+
+    @property
     def has_other_source(self) -> bool:
         """Whether other servers or another bind account may show other entries."""
         return bool(self.effects("url") | self.effects("user"))
@@ -87,22 +110,45 @@ class OptionsEdit:
         replaces_ours = any(name.startswith(ENABLED_PREFIX) for name in self.omitted)
         return self._with_served({*self.omitted, *(ours if replaces_ours else ())})
 
-    def effects(self, name: str) -> frozenset[Effect]:
-        return of_option(name, self.before.get(name, ""), self.after.get(name, ""))
+    @cached_property
+    def sections(self) -> dict[str, Mapping[str, str]]:
+        """The sets of options to test, by their names in `directory_sample.Sought`."""
+        sections = {"domain": self.declared}
+        if self.needs_sample:
+            sections["today"] = self.today
+        if self.omitted:
+            sections["restored"] = self.restored
+        return sections
 
-    def objection(self, loss: Loss) -> str:
-        """Explain a loss that is a mistake."""
-        if not loss.is_by_omission:
-            return f"{loss.summary}. Correct the settings, or remove those groups from spec.groups"
+    def effects(self, name: str) -> frozenset[Effect]:
+        return of_option(name, self.before, self.after)
+
+    def objection(self, change: AccessChange) -> str:
+        """Explain a change that is a mistake."""
+        if change.omission_cuts:
+            effect, intent = change.losses, "If these users should lose their access"
+        elif change.omission_widens:
+            effect, intent = change.gains, "If these users should get access"
+        else:
+            return f"{change.losses}. Correct the settings, or remove those groups from spec.groups"
 
         omitted = ", ".join(
             f"{path_of(name)} (now {escaped(self.served[name])}, default {self.shown(name)})" for name in self.omitted
         )
-        fix = "Restore the omitted lines. If these users should lose their access, set the default explicitly"
-        return f"{loss.summary}, because the edit omits {omitted}. {fix}"
+        return f"{effect}, because the edit omits {omitted}. Restore the omitted lines. {intent}, set the default explicitly"
+
+    def warnings(self, change: AccessChange) -> dict[str, str]:
+        """Return the events for a change that rolls out, by reason."""
+        is_delayed = bool(change.losses) and self.changes_enabled_flag
+        losses = f"{change.losses}. {_CACHE_DELAY}" if is_delayed else change.losses
+
+        messages = {ACCESS_REDUCED: losses, ACCESS_WIDENED: change.gains}
+        return {reason: message for reason, message in messages.items() if message}
 
     def shown(self, name: str) -> str:
-        return escaped(self.after.get(name, "")) or "none"
+        """Return an option's new value as the user would write it. No filter is the same as one that always matches."""
+        value = self.declared.get(name) or self.after.get(name, "")
+        return escaped(value) or ("(objectClass=*)" if name.endswith("_filter") else "none")
 
     def _with_served(self, names: Collection[str]) -> dict[str, str]:
         others = {name: value for name, value in self.declared.items() if name not in names}
@@ -113,15 +159,23 @@ def path_of(option: str) -> str:
     return _PATHS.get(option, f"spec.extraOptions[{option}]")
 
 
+def search_of(spec: Spec) -> dict[str, str]:
+    """Return the options that decide which entries Keystone finds."""
+    options = effective_options({"ldap": _section_of(spec)})
+    return {name: value for name, value in options.items() if name.startswith(_SEARCH_PREFIXES)}
+
+
+def _section_of(spec: Spec) -> dict[str, str]:
+    assert spec.ldap is not None
+    return section(spec.ldap, spec.extra_options or {}, _NO_CREDENTIALS, None)
+
+
 def access_warnings(old: Spec, new: Spec) -> Iterator[str]:
     """Warn from the manifests alone, so without a count."""
     if old.ldap is None or new.ldap is None:
         return
 
-    served = section(old.ldap, old.extra_options or {}, _NO_CREDENTIALS, None)
-    declared = section(new.ldap, new.extra_options or {}, _NO_CREDENTIALS, None)
-    edit = OptionsEdit(served, declared, new)
-
+    edit = OptionsEdit.between(old, new)
     if old.ldap.groups and not new.ldap.groups:
         yield "spec.ldap.groups: was removed: the directory's groups disappear, and members lose their roles"
 
@@ -133,22 +187,22 @@ def access_warnings(old: Spec, new: Spec) -> Iterator[str]:
 
 
 def _option_warning(edit: OptionsEdit, name: str) -> Iterator[str]:
+    """Warn about an omitted option that changes any access, and about a stated one that may remove some."""
     effects = edit.effects(name)
+    is_flag = name.startswith(ENABLED_PREFIX)
     lost = "their groups" if name.startswith("group_") else "their login or their name"
-    may_cut = Effect.CUTS_ACCESS in effects
-
-    if name in edit.omitted:
-        if effects:
-            effect = f"users may lose {lost}" if may_cut else "more users may get access"
-            yield f"{path_of(name)}: was removed, so its default ({edit.shown(name)}) applies: {effect}"
-        return
+    phrases = {
+        Effect.CUTS_ACCESS: f"users may lose {lost}",
+        Effect.WIDENS_ACCESS: f"{'disabled' if is_flag else 'more'} users may get access",
+    }
+    effect = ", and ".join(phrase for item, phrase in phrases.items() if item in effects)
 
     is_stated = name in _PATHS or name in (edit.spec.extra_options or {})
-    if may_cut and is_stated and not _is_wider_tree(edit, name):
-        yield f"{path_of(name)}: changes to {edit.shown(name)}: users may lose {lost}"
-
-
-def _is_wider_tree(edit: OptionsEdit, name: str) -> bool:
-    if not name.endswith("_tree_dn") or edit.after["query_scope"] != "sub":
-        return False
-    return edit.before[name].endswith(f",{edit.after[name]}")
+    if name in edit.omitted:
+        result = f"its default, {edit.shown(name)}, applies"
+        if is_flag and enables_everyone(edit.after):
+            result = "every user counts as enabled"
+        if effect:
+            yield f"{path_of(name)}: was removed, so {result}: {effect}"
+    elif is_stated and Effect.CUTS_ACCESS in effects:
+        yield f"{path_of(name)}: changes to {edit.shown(name)}: {effect}"

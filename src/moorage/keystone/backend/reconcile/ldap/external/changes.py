@@ -28,7 +28,7 @@ def config_changes(stored: JsonObject, desired: JsonObject) -> Iterator[Edit]:
     for name in sorted(before | after):
         old = before.get(name, "")
         new = after.get(name, "")
-        effects = of_option(name, old, new)
+        effects = of_option(name, before, after)
         if effects or (old != new and name not in desired["ldap"]):
             effect = may(*effects) if effects else "the option would be removed"
             path = _FIELDS.get(name, f"spec.extraOptions[{name}]")

@@ -11,23 +11,23 @@ from typing import Final
 from moorage.core.digest import json_digest
 from moorage.core.health import Result
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.clients.ldap.estimate import Estimate, estimate
+from moorage.keystone.backend.clients.ldap.estimate import estimate
 from moorage.keystone.backend.clients.ldap.result import NO_ENABLED_USER, NO_MEMBER
 from moorage.keystone.backend.clients.ldap.target import split_urls
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import ANY_NAME, DIRECTORY_ERRORS, find_member, find_user
 from moorage.keystone.backend.reconcile.state import domain_id_of
+from moorage.keystone.backend.rollout.reverts import is_revert
 from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.api_config import section_of
 from moorage.keystone.backend.settings.ldap.external import TIMEOUT_OPTIONS
 from moorage.keystone.backend.settings.ldap.stored import effective_options
-from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, NotConnected, Refused, ServerFailed
-from moorage.openstack.scripts.access_loss import Loss, loss_of
+from moorage.openstack.scripts.access_change import AccessChange, Samples, change_of
 
-from .people import confirmed_loss, listed_loss
+from .people import confirmed_change, listed_change
 from .record import recorded
 from .state import LOCKS_OUT, REFUSED, UNUSABLE, ConfigState, DesiredConfig, UserLookup
 
@@ -46,6 +46,13 @@ def temporary_domain_name(state: DirectoryState) -> str:
     return f"{TEMPORARY_DOMAIN_PREFIX}{domain_id_of(state.served.metadata.uid)}"
 
 
+def edit_of(state: DirectoryState, directory: ConfigState) -> OptionsEdit:
+    """Compare the stored settings with the desired ones."""
+    assert directory.desired is not None
+    sections = section_of(directory.stored or {}), section_of(directory.desired.visible)
+    return OptionsEdit(*sections, state.served.spec, is_revert(state.served, directory.now))
+
+
 async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
     """A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it."""
     desired = directory.desired
@@ -58,49 +65,44 @@ async def try_config(state: DirectoryState, identity: Identity, directory: Confi
         return replace(directory, temporary_domain=domain.id, temporary_lookup=UserLookup(REFUSED, str(error)))
 
     directory = replace(directory, temporary_domain=domain.id)
-    edit = OptionsEdit(section_of(directory.stored or {}), section_of(desired.visible), state.served.spec)
+    edit = edit_of(state, directory)
     needs_sample = directory.stored is not None and edit.needs_sample
     own = await _estimate(state, edit) if needs_sample else None
 
-    names = (*_remaining_members(own), *(state.directory.users if state.directory else ()))
+    members = own.declared.members if own else []  # asking for one saves Keystone from listing a whole group
+    names = (*members, *(state.directory.users if state.directory else ()))
     lookup = await find_user(identity, domain.id, *names, may_list=not names)
-    if lookup.enabled_is_text and (directory.stored is None or _changes_enabled_flag(edit)):
+    # A fault that the domain already has must not hold back a new password or a narrower filter.
+    if lookup.enabled_is_text and (directory.stored is None or edit.changes_enabled_flag):
         lookup = UserLookup(UNUSABLE, _ENABLED_IS_TEXT)
 
     directory = replace(directory, temporary_lookup=lookup)
     if not lookup.found or not needs_sample:
         return directory
-    if nobody := await _nobody_left(state, identity, domain.id, lookup):
+
+    nobody = _nobody_sampled(own) if directory.is_simulated else await _nobody_left(state, identity, domain.id, lookup)
+    if nobody:
         return replace(directory, temporary_lookup=UserLookup(LOCKS_OUT, nobody))
-    return await _with_loss(state, identity, directory, edit, own)
+    return await _with_change(state, identity, directory, edit, own)
 
 
-async def _estimate(state: DirectoryState, edit: OptionsEdit) -> Estimate | None:
+async def _estimate(state: DirectoryState, edit: OptionsEdit) -> Samples | None:
     probed = state.directory
     if probed is None or probed.server is None:
         return None
     return await asyncio.to_thread(estimate, probed.server, edit)
 
 
-def _remaining_members(own: Estimate | None) -> list[str]:
-    """Asking for one of these saves Keystone from listing a whole group."""
-    if own is None:
-        return []
-
-    groups = {name.lower() for name in own.declared.groups}
-    return [name for name, person in own.declared.people.items() if person.groups & groups]
-
-
-async def _with_loss(
-    state: DirectoryState, identity: Identity, directory: ConfigState, edit: OptionsEdit, own: Estimate | None
+async def _with_change(
+    state: DirectoryState, identity: Identity, directory: ConfigState, edit: OptionsEdit, own: Samples | None
 ) -> ConfigState:
     try:
         if directory.is_simulated:
-            loss = loss_of(*own) if own else Loss()
+            change = change_of(own, is_revert=edit.is_revert) if own else AccessChange()
         elif own:
-            loss = await confirmed_loss(identity, directory.domain, directory.temporary_domain, edit, own)
+            change = await confirmed_change(identity, directory.domain, directory.temporary_domain, edit, own)
         else:
-            loss = await listed_loss(identity, directory.domain, directory.temporary_domain, edit)
+            change = await listed_change(identity, directory.domain, directory.temporary_domain, edit)
     except NotConnected:
         raise
     except DIRECTORY_ERRORS as error:
@@ -109,9 +111,18 @@ async def _with_loss(
     # An adoption has a hold of its own, and the repair of somebody else's change must not wait.
     assert directory.desired is not None
     is_edit = recorded(state).revision not in (None, directory.desired.revision)
-    if is_edit and loss.is_mistake:
-        return replace(directory, temporary_lookup=UserLookup(LOCKS_OUT, edit.objection(loss)))
-    return replace(directory, loss=loss.summary)
+    if is_edit and change.is_mistake:
+        return replace(directory, temporary_lookup=UserLookup(LOCKS_OUT, edit.objection(change)))
+    return replace(directory, warnings=edit.warnings(change))
+
+
+def _nobody_sampled(own: Samples | None) -> str:
+    """Predict the result of `_nobody_left` for a plan, which has no temporary domain to ask."""
+    if own is None:
+        return ""
+    if not own.declared.people:
+        return NO_ENABLED_USER
+    return NO_MEMBER if own.today.members and not own.declared.members else ""
 
 
 async def _nobody_left(state: DirectoryState, identity: Identity, temporary_domain: str, tried: UserLookup) -> str:
@@ -145,11 +156,6 @@ async def try_stored_config(identity: Identity, directory: ConfigState) -> Confi
             return replace(directory, served=Result.PASSED)
 
     return replace(directory, served=Result.FAILED)
-
-
-def _changes_enabled_flag(edit: OptionsEdit) -> bool:
-    """A fault that the domain already has must not hold back a new password or a narrower filter."""
-    return any(name.startswith(ENABLED_PREFIX) or name == "user_attribute_ignore" for name in edit.changed)
 
 
 def _isolated(desired: DesiredConfig) -> JsonObject:

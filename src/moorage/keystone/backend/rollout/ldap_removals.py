@@ -1,0 +1,123 @@
+"""Roll out the parts of a held LDAP edit that only remove access, so that they need not wait for the rest.
+
+Each part in turn is added to the settings in effect, and takes the place of the declared settings. It is then tested
+and rolled out like any edit. Once `status.accepted` has it or its test has failed, the declared settings return.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from moorage.core.digest import json_digest
+from moorage.core.edits import HeldChange, combined, is_forced
+from moorage.core.health import PROBE_AT
+from moorage.keystone.backend.settings import causes
+from moorage.keystone.backend.settings.compare.effects import Effect
+from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
+from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX, uses_enabled_defaults
+from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
+
+from .removals import with_fields
+
+_FOUND_BY_RECONCILE: Final = (causes.DIRECTORY_REJECTS, causes.TRIAL_FAILED, causes.UNUSABLE_SETTINGS)
+"""The spec alone does not show these holds, so they are read from the status."""
+_ONLY_CUTS: Final = {Effect.CUTS_ACCESS}
+
+
+class Removal(NamedTuple):
+    """One part of a held edit that only removes access.
+
+    Args:
+        accepted: the backend with the settings in effect and this part.
+        held: the hold of the whole edit.
+        fields: the parts that have failed their test, followed by this one.
+        edit: identifies the edit. Another one gives the failed parts a new test.
+    """
+
+    accepted: KeystoneIdentityBackend
+    held: HeldChange
+    fields: tuple[str, ...]
+    edit: str
+
+    def served(self, declared: KeystoneIdentityBackend) -> KeystoneIdentityBackend:
+        """Return the backend to roll out. It has no trace of the hold, which concerns other settings."""
+        rejections = [item for item in declared.status.rejections or () if item.cause not in _FOUND_BY_RECONCILE]
+        status = declared.status.model_copy(
+            update={"held_change": None, "directory_rejection": None, "rejections": tuple(rejections)}
+        )
+        return with_fields(self.accepted, groups=declared.spec.groups).model_copy(update={"status": status})
+
+    def rejected(self, why: str) -> HeldChange:
+        message = f"{self.fields[-1]} also fails its test with the settings in effect: {why}"
+        return HeldChange(causes.REMOVAL_REJECTED, "", message, self.fields, rejects=self.edit)
+
+
+def next_removal(
+    accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend, held: HeldChange | None
+) -> Removal | None:
+    """Return the part to roll out now, if there is one. `held` is the hold that the spec alone shows."""
+    held = held or _stored_hold(declared)
+    if held is None or declared.metadata.deletion_timestamp or not (accepted.spec.ldap and declared.spec.ldap):
+        return None
+
+    edit = json_digest([declared.metadata.generation, declared.metadata.annotations.get(PROBE_AT), held.revision])[:16]
+    stored = (item for item in declared.status.rejections or () if item.settings == edit)
+    failed = next((item.fields or () for item in stored), ())
+    blames_secret = any(path.endswith("SecretRef") for path in held.fields)
+
+    for path, spec in _narrowed(accepted.spec, declared.spec):
+        is_whole_edit = (spec.ldap, spec.extra_options) == (declared.spec.ldap, declared.spec.extra_options)
+        is_held_itself = is_whole_edit and not blames_secret
+        if path not in failed and not is_held_itself:
+            return Removal(accepted.model_copy(update={"spec": spec}), held, (*failed, path), edit)
+
+    return None
+
+
+def _stored_hold(backend: KeystoneIdentityBackend) -> HeldChange | None:
+    """Return the hold of the current generation's LDAP settings, unless it is being forced."""
+    if backend.status.held_change is None or backend.status.observed_generation != backend.metadata.generation:
+        return None
+
+    held = combined(causes.stored_hold(backend, cause) for cause in _FOUND_BY_RECONCILE)
+    if held and is_forced(backend.metadata.annotations, held.revision, accepts_true=bool(held.revision)):
+        return None
+    return held
+
+
+def _narrowed(running: Spec, declared: Spec) -> Iterator[tuple[str, Spec]]:
+    """Yield each field that removes access, and the running settings with that removal."""
+    edit = OptionsEdit.between(running, declared)
+
+    if query := _narrower_filter(edit, "user"):
+        yield path_of("user_filter"), _with_search(running, "users", filter=query)
+    if "group_tree_dn" in edit.served and (query := _narrower_filter(edit, "group")):
+        yield path_of("group_filter"), _with_search(running, "groups", filter=query)
+
+    flag = {name: value for name, value in (declared.extra_options or {}).items() if name.startswith(ENABLED_PREFIX)}
+    if uses_enabled_defaults(running.extra_options or {}) and edit.changes_enabled_flag and flag:
+        options = (running.extra_options or {}) | flag
+        yield path_of(min(flag)), running.model_copy(update={"extra_options": options})
+
+    if edit.effects("user_tree_dn") == _ONLY_CUTS:
+        yield path_of("user_tree_dn"), _with_search(running, "users", tree_dn=edit.declared["user_tree_dn"])
+
+
+def _narrower_filter(edit: OptionsEdit, kind: str) -> str:
+    """Return a filter that excludes whomever either filter does, or "" if the declared one removes nobody."""
+    name = f"{kind}_filter"
+    effects = edit.effects(name)
+    if Effect.CUTS_ACCESS not in effects:
+        return ""
+    if effects == _ONLY_CUTS:
+        return edit.declared[name]
+
+    may_be_for_other_tree = Effect.WIDENS_ACCESS in edit.effects(f"{kind}_tree_dn")
+    return "" if may_be_for_other_tree else f"(&{edit.served[name]}{edit.declared[name]})"
+
+
+def _with_search(running: Spec, block: str, **fields: str) -> Spec:
+    assert running.ldap is not None
+    changed = getattr(running.ldap, block).model_copy(update=fields)
+    return running.model_copy(update={"ldap": running.ldap.model_copy(update={block: changed})})

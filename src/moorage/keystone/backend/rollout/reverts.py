@@ -1,0 +1,41 @@
+"""Recognize an LDAP edit that returns to the search settings from before the last rollout.
+
+Reverting an edit that added a line omits that line. Only for a short time is that more likely than a bad merge.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from moorage.core.digest import json_digest
+from moorage.core.timestamps import format_timestamp
+from moorage.keystone.backend.settings.compare.ldap_options import search_of
+from moorage.keystone.types.backend import KeystoneIdentityBackend, ReplacedSearch, Spec
+
+from .identity_gate import accepted_backend
+
+_REVERT_WINDOW: Final = timedelta(days=1)
+
+
+def replaced_search(backend: KeystoneIdentityBackend, now: datetime) -> ReplacedSearch | None:
+    """Return the record to store once this backend's settings are in effect."""
+    previous = accepted_backend(backend)
+    if previous is None or previous.status.accepted is None:
+        return None
+
+    is_edited = previous.spec.ldap != backend.spec.ldap or previous.spec.extra_options != backend.spec.extra_options
+    if is_edited and _digest(previous.spec) != _digest(backend.spec):
+        return ReplacedSearch(digest=_digest(previous.spec), until=format_timestamp(now + _REVERT_WINDOW))
+    return previous.status.accepted.replaced_search
+
+
+def is_revert(backend: KeystoneIdentityBackend, now: datetime) -> bool:
+    replaced = backend.status.accepted.replaced_search if backend.status.accepted else None
+    if replaced is None or now >= datetime.fromisoformat(replaced.until):
+        return False
+    return replaced.digest == _digest(backend.spec)
+
+
+def _digest(spec: Spec) -> str:
+    return json_digest(search_of(spec))[:16]
