@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -10,12 +11,14 @@ import click
 from moorage.app.cluster import Target, with_client
 from moorage.cli.manifest_input import filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
-from moorage.cli.output import print_error, print_note
+from moorage.cli.output import print_error, print_note, print_warning
 from moorage.cli.state import StateOptions, change_cloud, current_option, prune_option, state_options
 from moorage.cli.wait_options import timeout_option, wait_option, wait_seconds
+from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
+    from moorage.app.selection import Named
     from moorage.kube.client import Client
 
 
@@ -79,6 +82,11 @@ def command(
         request = Request(found, namespace or "default", prune=prune, skipped=skipped)
         change_cloud(options, request, dry_run=dry_run, current=current)
 
+    async def warn_of_access_changes(client: Client, resources: Sequence[Named], earlier: Container[str]) -> None:
+        for version, change in (await access_changes(client, resources)).items():
+            if version not in earlier:
+                print_warning(change)
+
     async def work(client: Client, where: str) -> None:
         applied = []
         async for done in apply_manifests(client, where, found, dry_run=dry_run, only_namespace=bool(namespace)):
@@ -91,11 +99,12 @@ def command(
             return
         if resources := await prepare_wait(client, applied):
             earlier = await access_changes(client, resources)
-            await follow_change(client, resources, seconds, timeout)
-
-            for version, change in (await access_changes(client, resources)).items():
-                if version not in earlier:
-                    click.echo(printable(f"warning: {change}"), err=True)
+            try:
+                await follow_change(client, resources, seconds, timeout)
+            except RefusedError:  # a part of a held edit may have been rolled out
+                await warn_of_access_changes(client, resources, earlier)
+                raise
+            await warn_of_access_changes(client, resources, earlier)
         else:
             print_note("nothing to wait for, because no Moorage resource uses these objects")
 

@@ -10,6 +10,7 @@ from moorage.app.apply import Applied
 from moorage.app.selection import Named
 from moorage.app.systems import KINDS
 from moorage.app.triggers import request_fresh_status
+from moorage.core.errors import TransportError
 from moorage.core.meta import Key, is_terminating, key_of
 from moorage.keystone.backend.settings.compare.ldap_options import ACCESS_EVENTS
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -45,7 +46,7 @@ async def access_changes(client: Client, resources: Sequence[Named]) -> dict[str
 
     changes = {}
     for namespace, reason in product({key.namespace for key in backends}, ACCESS_EVENTS):
-        with suppress(Forbidden):
+        with suppress(Forbidden, TransportError):  # the wait's own result matters more
             for event in (await client.list(CORE_EVENTS, namespace, fields=f"reason={reason}")).items:
                 key = Key(namespace, event["involvedObject"]["name"])
                 if key in backends:

@@ -26,7 +26,10 @@ def _entries():
         yield f"uid=u{number},{PEOPLE}", {name: [value] for name, value in attributes.items()}
 
     members = [f"uid=u{number},{PEOPLE}" for number in range(40)]
-    yield f"cn=staff,ou=groups,{CORP}", {"objectclass": ["groupOfNames"], "cn": ["x"], "ou": ["staff"], "member": members}
+    yield (
+        f"cn=staff,ou=groups,{CORP}",
+        {"objectclass": ["groupOfNames"], "cn": ["x"], "ou": ["staff"], "member": members},
+    )
 
 
 def _matches(node, entry):

@@ -7,6 +7,7 @@ from tests.keystone.backend.ldap_edits import ldap_spec
 from tests.real.directory import CORP
 
 from moorage.apiserver.patch import merge_patch
+from moorage.app.wait.obstacles import hold_grace
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.health import PROBE_AT
 from moorage.keystone.backend.rollout.identity_gate import gate, record
@@ -134,6 +135,15 @@ def test_served_part_has_the_declared_roles_and_no_rejection_of_other_settings()
     assert [item.cause for item in served.status.rejections] == ["SuspectedTypo"]
     assert (served.status.held_change, served.status.directory_rejection) == (None, None)
     assert (bool(served.spec.groups), bool(removal.accepted.spec.groups)) == (True, False)
+
+
+def test_wait_outlasts_a_hold_until_its_removal_is_in_effect():
+    def grace(before):
+        obj = KIND.to_wire(edited(before, {"user_id_attribute": "mail"} | only("(a=1)")))
+        return hold_grace(obj, after_change=True)
+
+    assert grace({}) is None
+    assert grace(only("(a=1)"))
 
 
 def after_rollouts(now, first, *edits):

@@ -13,11 +13,11 @@ from moorage.keystone.backend.settings.compare.edits import value_entries
 from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
 from moorage.keystone.backend.settings.compare.fields import changed_fields
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
-from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX, BindCredentials, section
+from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
-from .identity_gate import accepted_backend
+from .identity_gate import accepted_backend, gate
 from .removals import with_shorter_sessions, without_removed_clients
 
 _LIMITS: Final = ("user_filter", "group_filter", "query_scope", "group_ad_nesting", ENABLED_PREFIX)
@@ -29,6 +29,9 @@ def remaining_access(backend: KeystoneIdentityBackend) -> str:
     fields = ", ".join(waiting_removals(backend))
     if held is None or not fields:
         return ""
+
+    if gate(backend).removal:
+        return f"{backend.key}: access remains until the removal in {fields} has been tested and rolled out"
 
     fix = "apply the removal without the edit's other changes"
     if all(item.cause in causes.TYPOS for item in held.each):
@@ -58,7 +61,7 @@ def waiting_removals(backend: KeystoneIdentityBackend) -> list[str]:
 
 
 def _of_directory(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend) -> Iterator[str]:
-    edit = OptionsEdit(_options(accepted.spec), _options(declared.spec), declared.spec)
+    edit = OptionsEdit.between(accepted.spec, declared.spec)
     rejection = declared.status.directory_rejection
     has_missing_tree = rejection is not None and rejection.reason == "BaseDNNotFound"
 
@@ -74,11 +77,6 @@ def _of_directory(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityB
                 yield path_of(name)
         elif name.startswith(_LIMITS) and Effect.CUTS_ACCESS in edit.effects(name):
             yield path_of(name)
-
-
-def _options(spec: Spec) -> dict[str, str]:
-    assert spec.ldap is not None
-    return section(spec.ldap, spec.extra_options or {}, BindCredentials("", ""), None)
 
 
 def _of_provider(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend) -> Iterator[str]:
