@@ -17,6 +17,10 @@ moorage/keystone/backend/rollout/provider_comparison.py:
   tests: [tests/keystone/backend/rollout/test_provider_comparison.py]
 moorage/keystone/backend/rollout/remaining_access.py:
   tests: [tests/keystone/backend/rollout/test_remaining_access.py]
+  equivalent:
+    - reason: The test only narrows a type for mypy. Without a hold, no removal waits.
+      mutants:
+        - "remaining_access: if held is None or not fields: -> if not fields:"
 moorage/app/wait/obstacles.py:
   tests: [tests/cli/test_wait_holds.py]
   functions: [_names_other_provider]

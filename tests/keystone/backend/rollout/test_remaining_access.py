@@ -11,7 +11,6 @@ from moorage.keystone.types.backend import KIND
 
 PEOPLE = f"ou=people,{clouds.SUFFIX}"
 NARROWER = f"(&{clouds.STAFF}(!(uid=leaver)))"
-MISSING_TREE = {"directoryRejection": {"revision": "1", "reason": "BaseDNNotFound", "message": "why", "impact": 3}}
 FILTER = "spec.ldap.users.filter"
 TREE = "spec.ldap.users.treeDN"
 
@@ -78,9 +77,18 @@ def test_stated_removals(backend, edit, fields):
     assert waiting_removals(KIND.parse(held(backend, edit))) == fields
 
 
-@pytest.mark.parametrize(("tree", "fields"), [(f"ou=peple,{clouds.SUFFIX}", []), (f"ou=staf,{PEOPLE}", [TREE])])
-def test_missing_tree_is_a_removal_only_below_the_one_in_effect(tree, fields):
-    assert waiting_removals(KIND.parse(held(DIRECTORY, users(treeDN=tree), **MISSING_TREE))) == fields
+@pytest.mark.parametrize(
+    ("tree", "reason", "fields"),
+    [
+        (f"ou=peple,{clouds.SUFFIX}", "BaseDNNotFound", []),
+        (f"ou=staf,{PEOPLE}", "BaseDNNotFound", [TREE]),
+        (f"ou=staff,{clouds.SUFFIX}", "BindFailed", [TREE]),
+    ],
+)
+def test_missing_tree_is_a_removal_only_below_the_one_in_effect(tree, reason, fields):
+    rejection = {"revision": "1", "reason": reason, "message": "why", "impact": 3}
+
+    assert waiting_removals(KIND.parse(held(DIRECTORY, users(treeDN=tree), directoryRejection=rejection))) == fields
 
 
 @pytest.mark.parametrize(
@@ -103,10 +111,10 @@ def test_only_a_held_edit_of_a_served_backend_waits(change):
     [
         (held(DIRECTORY, users(filter=NARROWER)), ("openstack/corp", FILTER, "other changes", "from spec.groups")),
         (held(DIRECTORY, {}, "SuspectedTypo"), ("in spec.groups", "the new entry")),
-        (held(OIDC, rules("staff"), "MappingRejected"), ("the new entry", "offboard USER --domain acme`")),
+        (held(OIDC, rules("staff"), "MappingRejected"), ("the new entry",)),
         (
             held(OIDC, rules("staff"), heldChange=hold("A") | {"objections": [hold("A"), hold("SuspectedTypo")]}),
-            ("spec.mappings, spec.groups", "other changes"),
+            ("spec.mappings, spec.groups", "other changes", "offboard USER --domain acme`"),
         ),
     ],
 )

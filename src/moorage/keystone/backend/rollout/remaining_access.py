@@ -33,16 +33,15 @@ def remaining_access(backend: KeystoneIdentityBackend) -> str:
     if gate(backend).removal:
         return f"{backend.key}: access remains until the removal in {fields} has been tested and rolled out"
 
-    fix = "apply the removal without the edit's other changes"
     if all(item.cause in causes.TYPOS for item in held.each):
         fix = "correct or remove the new entry"
+    elif backend.spec.ldap:  # Keystone cannot disable a directory's user, so offboarding would leave their login
+        fix = "remove the users' group from spec.groups. If the edit has other changes, you can also revert those"
+    else:
+        offboard = f"moorage keystone offboard USER --domain {shlex.quote(backend.spec.domain.name)}"
+        fix = f"revert the edit's other changes, or run `{offboard}`"
 
-    # Keystone cannot disable a directory's user, so offboarding would leave their login.
-    other_way = f"run `moorage keystone offboard USER --domain {shlex.quote(backend.spec.domain.name)}`"
-    if backend.spec.ldap:
-        other_way = "remove the users' group from spec.groups"
-
-    return f"{backend.key}: access remains, because the removal in {fields} waits. To end it now, {fix}, or {other_way}"
+    return f"{backend.key}: access remains, because the removal in {fields} waits. To end it now, {fix}"
 
 
 def waiting_removals(backend: KeystoneIdentityBackend) -> list[str]:
