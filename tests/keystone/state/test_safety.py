@@ -16,6 +16,7 @@ from tests.keystone.state.harness import directory, open_site
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.state import file, published
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import ExternalError, InputError, RefusedError
 from moorage.keystone.audit.api import Api
 from moorage.keystone.types.backend import RECLAIM
@@ -184,3 +185,10 @@ async def test_next_run_finishes_a_killed_one(tmp_path, before, after, command):
 
     assert len(results) > 5
     assert results == [results[-1]] * len(results)
+
+
+async def test_annotation_that_the_manifest_drops_forces_nothing(site):
+    await site.apply(merge_patch(directory(), {"metadata": {"annotations": {FORCE_ROLLOUT: "true"}}}))
+    await site.apply(directory())
+
+    assert "ChangeHeldBack" in await site.apply(directory(), password="typo", status=1)

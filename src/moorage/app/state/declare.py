@@ -66,7 +66,9 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
     stored = [state.keystone, *state.backends] if state.keystone and (state.backends or request.delete) else []
     objects: Objects = {(obj["kind"], key_of(obj)): obj for obj in stored}
     ignored = ignored_manifests(request.manifests)
-    admitted = admit(usable_manifests(request.manifests, request.namespace), stored)
+    # Admission would keep the stored annotations, such as a forced rollout that a manifest no longer has.
+    unannotated = [merge_patch(obj, {"metadata": {"annotations": None}}) for obj in stored]
+    admitted = admit(usable_manifests(request.manifests, request.namespace), unannotated)
     requests = {name: dict(annotations) for name, annotations in state.requests.items()}
 
     for (kind, key), obj in admitted.items():
