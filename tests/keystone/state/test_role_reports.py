@@ -111,3 +111,27 @@ async def test_plan_of_a_release_says_that_access_stays(site):
     await site.apply(merge_patch(directory("member"), {"spec": {"onDelete": "Release"}}))
 
     assert "keep their logins and roles" in await site.change("delete", "--dry-run")
+
+
+async def test_plan_keeps_the_role_of_a_group_that_only_new_settings_find(site):
+    await site.apply(directory("member"))
+    site.cloud.directory_groups.clear()
+    site.declare(merge_patch(directory("member"), {"spec": {"ldap": {"groups": {"treeDN": "ou=teams,dc=org"}}}}))
+
+    assert "role member" not in await site.change("plan", status=4)
+
+
+@pytest.mark.parametrize("edit", [{}, {"ldap": {"users": {"mailAttribute": "title"}}}])
+async def test_plan_is_not_blocked_by_the_password_that_it_replaces(site, edit):
+    site.cloud.directory_groups["2"] = "auditors"
+    backend = clouds.with_roles(staff="member", auditors="reader")
+    await site.apply(backend)
+    site.cloud.bind_password = "rotated"
+    site.declare(merge_patch(backend, {"spec": edit}), password="rotated")
+
+    plan = await site.change("plan", status=4)
+
+    assert "BLOCKED" not in plan
+    assert "role " not in plan
+    assert site.cloud.failed_binds == 1
+    assert "The new plan" not in await site.change("apply", "--yes")
