@@ -21,6 +21,9 @@ moorage/keystone/backend/rollout/remaining_access.py:
     - reason: The test only narrows a type for mypy. Without a hold, no removal waits.
       mutants:
         - "remaining_access: if held is None or not fields: -> if not fields:"
+moorage/keystone/backend/reconcile/ldap/lookups.py:
+  tests: [tests/keystone/backend/reconcile/test_group_members.py]
+  functions: [_look_up_members]
 moorage/app/wait/obstacles.py:
   tests: [tests/cli/test_wait_holds.py]
   functions: [_names_other_provider]
