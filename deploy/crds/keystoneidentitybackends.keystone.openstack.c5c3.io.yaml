@@ -454,8 +454,9 @@ spec:
                       maxTokenAgeSeconds:
                         type: integer
                         format: int64
-                        description: Refuses a token that was issued longer ago than this, or has no `iat`. It needs Apache's
-                          mod_lua. When unset, a token logs in with the groups that it had until it expires.
+                        description: Refuses a token that was issued longer ago than this, or whose `iat` is missing or in
+                          the future. It needs Apache's mod_lua. When unset, a token logs in with the groups that it had until
+                          it expires.
                         minimum: 15
                         maximum: 86400
                         example: 300

@@ -78,6 +78,10 @@ async def access_token(env, provider, client, login="ann"):
     return (await provider.device_tokens(env.new_browser(), client, login))["access_token"]
 
 
+async def status_in_url(env, token):
+    return (await env.new_browser().once(f"{env.base}{env.protected(ACME)}?access_token={token}")).status
+
+
 class TestIntrospection:
     @pytest.fixture(scope="class")
     @classmethod
@@ -139,6 +143,28 @@ class TestJwt:
         forged = {"OIDC-iat": str(claims["iat"]), "OIDC-nonce": "1"}
 
         assert (await env.bearer(token, headers=forged)).status == status
+
+    @pytest.mark.parametrize("nonce", ["", [], [1], None], ids=repr)
+    async def test_empty_nonce_does_not_lift_the_age_limit(self, env, provider, claims, nonce):
+        fresh = claims | {"nonce": nonce}
+        undated = {name: value for name, value in fresh.items() if name != "iat"}
+        tokens = [fresh, fresh | {"iat": claims["iat"] - 86400}, undated]
+
+        assert [(await env.bearer(provider.sign(token))).status for token in tokens] == [201, 401, 401]
+
+    @pytest.mark.parametrize(("ahead", "status"), [(60, 201), (600, 401), (365 * 86400, 401)])
+    async def test_token_from_the_future_is_refused(self, env, provider, claims, ahead, status):
+        token = provider.sign(claims | {"iat": claims["iat"] + ahead})
+
+        assert (await env.bearer(token)).status == status
+
+    async def test_iat_must_be_in_seconds(self, env, provider, claims):
+        now = claims["iat"]
+        values = [(now - 86400) * 1000, now * 1000, "", "nan", "inf", "1e999", True, [], {"at": now}, None]
+
+        found = [(await env.bearer(provider.sign(claims | {"iat": value}))).status for value in values]
+
+        assert found == [401] * len(values)
 
     async def test_access_token_logs_in(self, env, provider):
         assert (await env.bearer(await access_token(env, provider, JWT_CLIENT))).user == "ann"
@@ -206,10 +232,10 @@ class TestJwt:
 class TestTokenAge:
     @pytest.fixture
     def token(self, provider):
-        def token(age):
+        def token(age, **claims):
             now = int(time.time())
             times = {"iat": now - age, "exp": now + 600}
-            return provider.sign(ANN | {"sub": "ann", "iss": provider.issuer, "aud": CLIENT, **times})
+            return provider.sign(ANN | {"sub": "ann", "iss": provider.issuer, "aud": CLIENT, **times, **claims})
 
         return token
 
@@ -229,6 +255,35 @@ class TestTokenAge:
         site.cloud.restart()
         yield env
         loader.write_text(text)
+
+    @pytest.fixture
+    def tokens_in_urls(self, site):
+        if not isinstance(site, Existing):
+            pytest.skip("the sidecar takes tokens only from the header")
+
+        setting = site.cloud.includes / "accept.conf"
+        setting.write_text("OIDCOAuthAcceptTokenAs header\nOIDCOAuthAcceptTokenAs query\n")
+        yield
+        setting.unlink()
+
+    @pytest.fixture
+    def with_limit(self, serve):
+        return serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 300})
+
+    async def test_token_in_a_url_gets_the_same_checks(self, tokens_in_urls, with_limit, token):
+        tokens = [token(0), token(86400), token(0, nonce="1"), token(0, events={"urn:logout": {}})]
+
+        assert [await status_in_url(with_limit, item) for item in tokens] == [201, 401, 401, 401]
+
+    async def test_apache_without_lua_admits_no_token_in_a_url(self, tokens_in_urls, without_lua, token):
+        assert await status_in_url(without_lua, token(86400)) in (401, 403)
+
+    async def test_empty_nonce_does_not_reach_the_rules(self, site, with_limit, token):
+        """Otherwise the token would match a rule that is meant for browsers."""
+        before = site.logs().lower().count("nonce")
+
+        assert (await with_limit.bearer(token(0, nonce=""))).status == 201
+        assert site.logs().lower().count("nonce") == before
 
     async def test_backend_without_the_field_accepts_an_old_token(self, without_limit, token):
         assert (await without_limit.bearer(token(86400))).status == 201

@@ -100,8 +100,8 @@ class OidcJwt(Model):
     )
     max_token_age_seconds: int | None = field(
         None,
-        doc="Refuses a token that was issued longer ago than this, or has no `iat`. It needs Apache's mod_lua. When"
-        " unset, a token logs in with the groups that it had until it expires.",
+        doc="Refuses a token that was issued longer ago than this, or whose `iat` is missing or in the future. It needs"
+        " Apache's mod_lua. When unset, a token logs in with the groups that it had until it expires.",
         minimum=15,
         maximum=86400,
         example=300,

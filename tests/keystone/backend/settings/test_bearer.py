@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
-from tests.keystone.external.federated import attached, oidc, saml
+from tests.keystone.external.federated import attached, cloud, oidc, saml
 
 from moorage.keystone.backend.admission import ADMISSION, default
 from moorage.keystone.backend.render import project
@@ -18,8 +18,8 @@ FIELDS = ("oauth2Introspection", "oauth2JWT")
 PLAIN = dict.fromkeys(("authorizationEndpoint", "tokenEndpoint", "jwksURI"), "http://idp.example.org/x")
 
 
-def admit(manifest, *siblings):
-    return ADMISSION.validate(Review("CREATE", default(manifest), None, siblings, datetime.now(UTC), None))
+def admit(manifest, *siblings, parent=None):
+    return ADMISSION.validate(Review("CREATE", default(manifest), None, siblings, datetime.now(UTC), parent))
 
 
 @pytest.mark.parametrize(
@@ -112,6 +112,49 @@ def test_missing_or_unusable_token_age_gets_a_warning(settings, warns):
     paths = [warning.partition(":")[0] for warning in admit(oidc(**settings)).warnings]
 
     assert ("spec.oidc.oauth2JWT.maxTokenAgeSeconds" in paths) is warns
+
+
+def age_warnings(manifest, parent=None):
+    return [warning for warning in admit(manifest, parent=parent).warnings if "maxTokenAgeSeconds" in warning]
+
+
+@pytest.mark.parametrize("limit", [{}, {"maxTokenAgeSeconds": 300}])
+def test_kolla_ansible_cannot_limit_the_token_age(limit):
+    parent = cloud(deployedBy="kolla-ansible")
+
+    (warning,) = age_warnings(oidc(oauth2JWT=ON | limit), parent)
+
+    assert "kolla-ansible cannot enforce it" in warning
+    assert age_warnings(oidc(oauth2JWT={"enabled": False} | limit), parent) == []
+
+
+KEYCLOAK = "https://idp.example.org/realms/corp"
+UNUSED_LIMIT = {"oauth2JWT": {"enabled": False, "maxTokenAgeSeconds": 300}}
+STAFF = {"group": {"id": "staff"}}
+
+
+@pytest.mark.parametrize(
+    ("settings", "remote", "local", "warns"),
+    [
+        ({}, {"type": "OIDC-groups", "anyOneOf": ["staff"]}, STAFF, True),
+        ({}, {"type": "OIDC-groups", "notAnyOf": ["guests"]}, STAFF, True),
+        ({}, {"type": "OIDC-groups"}, {"groups": "{0}", "domain": {"name": "acme"}}, True),
+        ({}, {"type": "OIDC-groups"}, {"groupIds": "{0}"}, True),
+        ({}, {"type": "OIDC-projects"}, {"projectsJSON": "{0}"}, True),
+        ({}, {"type": "OIDC-sub", "anyOneOf": ["ann"]}, STAFF, False),
+        ({}, {"type": "OIDC-email"}, STAFF, False),
+        ({"issuer": KEYCLOAK}, {"type": "OIDC-groups"}, {"groupIds": "{0}"}, False),
+        ({"issuer": KEYCLOAK} | UNUSED_LIMIT, {"type": "OIDC-sub"}, STAFF, True),
+        ({"oauth2JWT": {"enabled": False}}, {"type": "OIDC-sub"}, STAFF, False),
+    ],
+)
+def test_introspection_gets_a_warning_if_an_old_token_matters(settings, remote, local, warns):
+    manifest = oidc(**{"issuer": "https://idp.example.org", "oauth2Introspection": ON} | settings)
+    manifest["spec"]["mappings"].append({"remote": [remote], "local": [local]})
+
+    paths = [warning.partition(":")[0] for warning in age_warnings(manifest)]
+
+    assert paths == ["spec.oidc.oauth2Introspection"] * warns
 
 
 @pytest.mark.parametrize(("before", "after"), [(None, 60), (60, None), (60, 90), (90, 60)])
