@@ -27,6 +27,10 @@ moorage/keystone/backend/reconcile/ldap/lookups.py:
 moorage/app/wait/obstacles.py:
   tests: [tests/cli/test_wait_holds.py]
   functions: [_names_other_provider]
+moorage/keystone/backend/rollout/removals.py:
+  tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend/settings/test_bearer.py]
+moorage/keystone/backend/settings/mappings/intersection.py:
+  tests: [tests/keystone/backend/rollout/test_removals.py]
 moorage/openstack/trial/run.py:
   tests: [tests/openstack/test_trial_decisions.py]
   equivalent:

@@ -85,7 +85,9 @@ async def test_agreed_setting_waits_for_a_backend_with_a_fault(env):
 async def test_rules_for_a_conflicting_issuer_are_held_with_it(env):
     before = await serve(env, "staff", "partners")
     env.cloud.requests.clear()
-    await env.edit("staff", oidc={"issuer": "https://idp.acme.test/partners"}, mappings=env.rules("OIDC", "mallory"))
+    rules = env.rules("OIDC")
+    rules[0]["remote"].append({"type": "OIDC-sub", "anyOneOf": ["a-partner"]})
+    await env.edit("staff", oidc={"issuer": "https://idp.acme.test/partners"}, mappings=rules)
     await assert_held(env, before)
     assert env.cloud.writes() == []
     assert "pending" in (await env.condition("Ready", "staff"))["message"]

@@ -217,6 +217,22 @@ async def test_a_narrower_rule_applies_during_a_hold(env):
     assert (await env.stored())["status"]["accepted"]["settings"]["mappings"] == for_teams("staff")
 
 
+@pytest.mark.parametrize("request_", ["GET /v3/domains", "PATCH /v3/OS-FEDERATION/mappings"])
+async def test_a_removal_is_recorded_only_once_keystone_has_it(env, request_):
+    await env.oidc(mappings=for_teams("staff", "contractors"))
+    await roll_out(env)
+    before = (await env.stored())["status"]["accepted"]
+
+    env.stub.fail(request_, 500, times=-1)
+    await env.edit(oidc={"protocolID": "mapped"}, mappings=for_teams("staff", "auditors"))
+    await settle(env)
+    assert (await env.stored())["status"]["accepted"] == before
+
+    env.stub.failures.clear()
+    await settle(env)
+    assert (await env.stored())["status"]["accepted"]["settings"]["mappings"] == for_teams("staff")
+
+
 async def test_removed_clients_and_shorter_limits_apply_during_a_hold(env):
     await env.oidc(oidc={"oauth2JWT": {"enabled": True, "audiences": ["ci", "old"], "clientIDs": ["cli"]}})
     await roll_out(env)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from moorage.keystone.types.backend import Spec
-from moorage.keystone.types.federation import ExtraRoleAssignment, FederationGroup, ProjectScope
+from moorage.keystone.types.federation import ExtraRoleAssignment, FederationGroup, ProjectScope, RoleAssignment
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,9 +60,7 @@ def assignments_of(spec: Spec) -> tuple[Assignment, ...]:
     home = spec.domain.name
     found = []
     for group in spec.groups or ():
-        found += [
-            Assignment(group.name, item.role, _project(item.project, home)) for item in group.role_assignments or ()
-        ]
+        found += [_plain(group.name, item, home) for item in group.role_assignments or ()]
 
         # An entry that bypassed admission must not be read as one for the backend's domain.
         found += [_extra(group.name, item, home) for item in group.extra_role_assignments or () if item.has_one_scope]
@@ -72,6 +70,10 @@ def assignments_of(spec: Spec) -> tuple[Assignment, ...]:
 
 def _project(scope: ProjectScope | None, home: str) -> Project | None:
     return Project(scope.domain_name or home, scope.name) if scope else None
+
+
+def _plain(group: str, item: RoleAssignment, home: str) -> Assignment:
+    return Assignment(group, item.role, _project(item.project, home))
 
 
 def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
@@ -110,13 +112,24 @@ def lost_roles_warnings(old: Spec, new: Spec) -> Iterator[str]:
 
 
 def narrowed_groups(accepted: Spec, declared: Spec) -> tuple[FederationGroup, ...] | None:
-    """Return the accepted groups, with the declared roles if the edit only removes some."""
-    if not set(assignments_of(declared)) < set(assignments_of(accepted)):
+    """Return the accepted groups without the removed roles. A role stays if an added one may be its replacement."""
+    before = set(assignments_of(accepted))
+    after = set(assignments_of(declared))
+    if after and after.isdisjoint(before):  # every role is replaced, perhaps for another provider's groups
         return accepted.groups
 
-    groups = {group.name: group for group in declared.groups or ()}
-    lists = ("role_assignments", "extra_role_assignments")
-    return tuple(
-        item.model_copy(update={name: getattr(groups.get(item.name), name, None) for name in lists})
-        for item in accepted.groups or ()
-    )
+    revoked = {old for old in before - after if all(differences(old.names, new.names) > 1 for new in after - before)}
+    if not revoked:
+        return accepted.groups
+    return tuple(_without(group, revoked, accepted.domain.name) for group in accepted.groups or ())
+
+
+def _without(group: FederationGroup, revoked: set[Assignment], home: str) -> FederationGroup:
+    roles = tuple(item for item in group.role_assignments or () if _plain(group.name, item, home) not in revoked)
+    extra = tuple(item for item in group.extra_role_assignments or () if _extra(group.name, item, home) not in revoked)
+    return group.model_copy(update={"role_assignments": roles or None, "extra_role_assignments": extra or None})
+
+
+def differences(one: tuple[str, str, str], other: tuple[str, str, str]) -> int:
+    """Count in how many of group, role and target two assignments differ."""
+    return sum(old != new for old, new in zip(one, other, strict=True))

@@ -82,7 +82,9 @@ def report(state: FederationState, outcome: Outcome) -> Report:
 
     objects = next(item for item in found if item.type == FEDERATION_OBJECTS_READY)
     status = domain_status(state, domain) | _details(state) | _records(state)
-    status |= ownership_status(state) | accepted_status(state, in_effect=objects.is_true or _has_users(state))
+    status |= ownership_status(state)
+    if not _awaits_removals(state):
+        status |= accepted_status(state, in_effect=objects.is_true or _has_users(state))
 
     # Held rules, schemas and removals come last, because they delay nothing else.
     objects_result = evaluate(rules_for(state).objects, state) if objects.reason == CHANGE_HELD_BACK else None
@@ -91,6 +93,12 @@ def report(state: FederationState, outcome: Outcome) -> Report:
 
     events = events_of(state, outcome, found, _group_events(state), _warnings(state))
     return Report(found, status, events, checks=checks_of(state, provider_checks(state)), held=held)
+
+
+def _awaits_removals(state: FederationState) -> bool:
+    """During a hold, the record shows which removals are in effect, so it waits until Keystone has them."""
+    is_unwritten = state.objects is None or state.failure is not None or bool(state.deployment_fault)
+    return is_unwritten and state.holds_spec and state.served.status.accepted is not None
 
 
 def _has_users(state: FederationState) -> bool:

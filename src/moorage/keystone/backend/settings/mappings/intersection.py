@@ -1,0 +1,97 @@
+"""Take the removals from an edit of mapping rules that also adds access, and apply them to the old rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from moorage.keystone.backend.settings.compare.edits import id_source
+from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
+from moorage.keystone.mapping.rules import keystone_rules, remote_entry
+from moorage.keystone.types.federation import MappingRemote, MappingRule
+
+
+def intersections(old: Sequence[MappingRule], new: Sequence[MappingRule]) -> Iterator[tuple[MappingRule, ...]]:
+    """Yield the old rules with all removals, and then with only those in rules that give nothing but groups.
+
+    A rule that no longer matches can uncover the user or the projects of another rule, but groups only add up.
+    """
+    added = [rule for rule in new if rule not in old]
+    edits = [(rule, [rule] if rule in new else [item for item in added if _may_replace(item, rule)]) for rule in old]
+
+    # Another provider may have other names for all values of a claim. That is ruled out once one of them keeps a grant.
+    kept = (expected_values([rule]) & expected_values(replacements) for rule, replacements in edits if _grants(rule))
+    known_claims = {claim for values in kept for claim, _ in values}
+
+    pairs = [(rule, _narrowed(rule, replacements, known_claims)) for rule, replacements in edits]
+    rules = tuple(after for _, after in pairs if after)
+    if all(_keeps_users(before, after, rules) for before, after in pairs):
+        yield rules
+    yield tuple(filter(None, (after if _gives_only_groups(before) else before for before, after in pairs)))
+
+
+def expected_values(rules: Sequence[MappingRule] | None) -> set[tuple[str, str]]:
+    """Return each value of an `anyOneOf`, after its claim."""
+    return {(item.type, value) for rule in rules or () for item in rule.remote for value in item.any_one_of or ()}
+
+
+def _narrowed(rule: MappingRule, replacements: Sequence[MappingRule], known_claims: set[str]) -> MappingRule | None:
+    """Return the rule for the users whom its replacements still admit, or None if they are sure to admit none."""
+    entries = []
+    for entry in rule.remote:
+        values = entry.any_one_of or ()
+        common = tuple(value for value in values if any(_admits(item, entry, value) for item in replacements))
+        if values and not common and entry.type in known_claims:
+            return None
+        entries.append(entry.model_copy(update={"any_one_of": common}) if common else entry)
+
+    # An exclusion gives no value, so the placeholders keep their meaning. A pattern may suit only another provider.
+    for entry in replacements[0].remote if replacements else ():
+        is_shared = all(entry in item.remote for item in replacements)
+        if entry.not_any_of and not entry.regex and is_shared and entry not in entries:
+            entries.append(entry)
+
+    return rule.model_copy(update={"remote": tuple(entries)})
+
+
+def _admits(rule: MappingRule, entry: MappingRemote, value: str) -> bool:
+    """A rule without a comparable list may admit any value."""
+    alike = (item for item in rule.remote if (item.type, bool(item.regex)) == (entry.type, bool(entry.regex)))
+    return all(value in item.any_one_of for item in alike if item.any_one_of)
+
+
+def _may_replace(added: MappingRule, old: MappingRule) -> bool:
+    if not _grants(old):
+        return bool(_user(added))
+
+    has_placeholder = any("{" in name for name in _grants(added) | _grants(old))  # it may stand for any name
+    return added.remote == old.remote or has_placeholder or not _grants(added).isdisjoint(_grants(old))
+
+
+def _keeps_users(before: MappingRule, after: MappingRule | None, rules: Sequence[MappingRule]) -> bool:
+    """Whether nobody who stops matching this rule gets another user ID from the remaining rules."""
+    others = [{"remote": keystone_rules([rule])[0]["remote"]} for rule in rules if _user(rule) != _user(before)]
+    if not _user(before) or not others:
+        return True
+    if after is None:
+        return False
+
+    # The other rules must match only users who pass the new conditions.
+    conditions = [remote_entry(entry) for entry in after.remote if entry not in before.remote]
+    return Effect.WIDENS_ACCESS not in of_rules([{"remote": conditions}], others)
+
+
+def _user(rule: MappingRule) -> str:
+    return id_source(keystone_rules([rule])[0])
+
+
+def _grants(rule: MappingRule) -> set[str]:
+    """Return the names of the groups and projects that a rule gives."""
+    names = []
+    for item in rule.local:
+        names += [item.group and (item.group.name or item.group.id), item.groups, item.group_ids, item.projects_json]
+        names += [project.name for project in item.projects or ()]
+    return {name for name in names if name}
+
+
+def _gives_only_groups(rule: MappingRule) -> bool:
+    return not any(item.user or item.projects is not None or item.projects_json for item in rule.local)
