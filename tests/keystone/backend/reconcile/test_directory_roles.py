@@ -144,6 +144,17 @@ async def test_misspelt_name_holds_only_the_assignment_that_it_replaces(env, typ
     assert granted(env) == set()
 
 
+@every_kind
+async def test_unrelated_missing_group_with_the_same_role_delays_no_removal(env):
+    await declare(env, group("staff", "member"), group("ops", "member"))
+
+    await declare(env, group("staff", "member"), group("auditors-2027", "member"))
+
+    assert granted(env) == {STAFF}
+    assert held_change_of(await env.get()) is None
+    assert await env.reason("RolesReady") == "GroupNotFound"
+
+
 @pytest.mark.parametrize(("typo", "name"), [("group", "staf"), ("role", "membre"), ("project", "absent")])
 async def test_hold_names_the_misspelt_word_first(env, typo, name):
     await declare(env, MISSPELT[typo])
@@ -270,7 +281,7 @@ async def test_held_edit_delays_grants_but_not_revocations(env):
     assert await env.reason("ConfigProjected") == "ChangeHeldBack"
     assert await env.reason("RolesReady") == "WaitingForConfigProjection"
     assert granted(env) == {STAFF}
-    assert [method for method, _ in group_requests(env)] == ["GET", "DELETE"]  # the lookup rules out a typo
+    assert [method for method, _ in group_requests(env)] == ["DELETE"]
 
 
 async def test_no_group_is_looked_up_before_the_file_is_installed(tmp_path):

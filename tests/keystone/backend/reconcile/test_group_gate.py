@@ -86,6 +86,13 @@ def test_edit_with(before, after, rules, kept, type_):
     assert (held and (held.cause, held.fields)) == (kept and ("SuspectedTypo", ("spec.groups", "spec.mappings")))
 
 
+def test_hold_says_how_to_end_the_old_access():
+    held = held_groups(edit([OPS], [GUESTS], naming("ops", "other")))
+
+    assert held.message.endswith("To end it now, remove the old group from the rules too")
+    assert served(edit([OPS], [GUESTS], naming("other"))) == [GUESTS]
+
+
 def test_force_covers_only_its_own_edit():
     revision = held_groups(edit([OPS], [TYPO], naming("ops"))).revision
 

@@ -52,7 +52,7 @@ def held_groups(state: FederationState) -> HeldChange | None:
 
     message = (
         f"spec.groups moves roles from group {', '.join(typos)}, but the mapping rules name only the old group. Until"
-        " the two agree, the old access remains"
+        " the two agree, the old access remains. To end it now, remove the old group from the rules too"
     )
     return HeldChange(SUSPECTED_TYPO, _revision(state), message, ("spec.groups", "spec.mappings"))
 

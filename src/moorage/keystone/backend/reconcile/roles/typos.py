@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from difflib import SequenceMatcher
+from difflib import SequenceMatcher, get_close_matches
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from moorage.core.digest import json_digest
@@ -10,7 +10,7 @@ from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
 from moorage.keystone.backend.reconcile.role_state import Entry
 from moorage.keystone.backend.rollout.identity_gate import accepted_backend
-from moorage.keystone.backend.settings.assignments import Assignment, assignments_of
+from moorage.keystone.backend.settings.assignments import Assignment, assignments_of, differences
 from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
 
 from .ownership import claims_all_roles
@@ -96,15 +96,18 @@ def _removed(state: BackendState) -> list[Entry]:
 
 
 def _closest(names: tuple[str, str, str], candidates: list[Named]) -> Named | None:
-    """Return the most similar of the candidates that differ in only one name."""
+    """Return the most similar of the candidates that differ in only one name.
 
-    def differences(item: Named) -> int:
-        return sum(old != new for old, new in zip(item.names, names, strict=True))
+    Groups often have the same role, so another group is a candidate only if its name is alike.
+    """
+
+    def may_be_meant(item: Named) -> bool:
+        return differences(item.names, names) == 1 and bool(get_close_matches(names[0], [item.names[0]]))
 
     def similarity(item: Named) -> float:
         return SequenceMatcher(None, " ".join(item.names), " ".join(names)).ratio()
 
-    return max((item for item in candidates if differences(item) == 1), key=similarity, default=None)
+    return max(filter(may_be_meant, candidates), key=similarity, default=None)
 
 
 def _stored_pairs(state: BackendState) -> dict[str, str]:
