@@ -83,6 +83,11 @@ RULES = {
         [team("g", "a")],
     ),
     "a list for another claim": ([team("g", "a", "b")], [rule(member("g"), among("a", claim="roles"))], WAITS),
+    "a rule that needs two teams": (
+        [rule(member("g"), among("a"), among("b")), STAFF, EXT],
+        [rule(member("g"), among("a"), among("b")), STAFF, NEW],
+        [rule(member("g"), among("a"), among("b")), STAFF],
+    ),
     "a split rule": ([team("g", "a", "b", "c")], [team("g", "a", "d"), team("g", "b")], [team("g", "a", "b")]),
     "a second rule for everyone": ([team("g", "a", "b")], [team("g", "a"), rule(member("g"), SUB)], WAITS),
     "a removed and an added exclusion": (
@@ -104,6 +109,11 @@ RULES = {
         [ANYONE, team("g", "a")],
         [ANYONE, rule(member("g"), among("a"), NO_LEAVER), team("g", "a", "b")],
         WAITS,
+    ),
+    "an exclusion beside a rule for other users": (
+        [ANYONE, team("g", "a")],
+        [ANYONE, team("g", "b"), rule(member("g"), among("a"), NO_LEAVER)],
+        [ANYONE, rule(member("g"), among("a"), NO_LEAVER)],
     ),
     "an excluding pattern": ([team("g", "a")], [rule(member("g"), among("a", "b"), outside("^a", regex=True))], WAITS),
     "an exclusion by a new claim": ([team("g", "a")], [rule(member("g"), among("a"), NO_LEAVER)], WAITS),
@@ -317,7 +327,8 @@ def test_random_edit_adds_no_access_and_changes_no_id(seed):
         rules = [random_rule(draw) for _ in range(draw.randint(1, 4))]
         accepted = backend(rules)
         declared = backend(edited(draw, rules), protocolID="renamed")
-        result, hold = gate(held(accepted, declared))
+        gated = gate(held(accepted, declared))
+        result = gated.backend
 
         # An edit that only removes access applies as declared, and is as free to change IDs as without a hold.
         is_as_declared = result.spec.mappings == declared.spec.mappings
@@ -329,7 +340,7 @@ def test_random_edit_adds_no_access_and_changes_no_id(seed):
             assert user == before[person][0] or is_as_declared
 
         assert gate(result).backend == result
-        assert gate(held(result, declared)).held.fields == hold.fields
+        assert gate(held(result, declared)).held.fields == gated.held.fields
 
     assert intersections >= 10
 

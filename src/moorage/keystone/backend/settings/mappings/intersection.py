@@ -36,16 +36,18 @@ def expected_values(rules: Sequence[MappingRule] | None) -> set[tuple[str, str]]
 
 def _narrowed(rule: MappingRule, replacements: Sequence[MappingRule], known_claims: set[str]) -> MappingRule | None:
     """Return the rule for the users whom its replacements still admit, or None if they are sure to admit none."""
+    known = [entry for entry in rule.remote if entry.any_one_of and entry.type in known_claims]
+    replacements = [item for item in replacements if all(_admitted(entry, [item]) for entry in known)]
+    if not replacements:
+        return None if known else rule
+
     entries = []
     for entry in rule.remote:
-        values = entry.any_one_of or ()
-        common = tuple(value for value in values if any(_admits(item, entry, value) for item in replacements))
-        if values and not common and entry.type in known_claims:
-            return None
+        common = _admitted(entry, replacements)
         entries.append(entry.model_copy(update={"any_one_of": common}) if common else entry)
 
     # An exclusion gives no value, so the placeholders keep their meaning. A pattern may suit only another provider.
-    for entry in replacements[0].remote if replacements else ():
+    for entry in replacements[0].remote:
         is_shared = all(entry in item.remote for item in replacements)
         if entry.not_any_of and not entry.regex and is_shared and entry not in entries:
             entries.append(entry)
@@ -53,10 +55,15 @@ def _narrowed(rule: MappingRule, replacements: Sequence[MappingRule], known_clai
     return rule.model_copy(update={"remote": tuple(entries)})
 
 
+def _admitted(entry: MappingRemote, rules: Sequence[MappingRule]) -> tuple[str, ...]:
+    return tuple(value for value in entry.any_one_of or () if any(_admits(rule, entry, value) for rule in rules))
+
+
 def _admits(rule: MappingRule, entry: MappingRemote, value: str) -> bool:
     """A rule without a comparable list may admit any value."""
     alike = (item for item in rule.remote if (item.type, bool(item.regex)) == (entry.type, bool(entry.regex)))
-    return all(value in item.any_one_of for item in alike if item.any_one_of)
+    listed = {name for item in alike for name in item.any_one_of or ()}
+    return value in listed or not listed
 
 
 def _may_replace(added: MappingRule, old: MappingRule) -> bool:
