@@ -41,6 +41,7 @@ async def test_health_is_unknown_until_keystone_sees_a_member(kind, tmp_path, li
 
         health = health_of(await env.get())
         assert (health.verdict, health.reason, health.blocks_success) == ("Unknown", "NoGroupMembers", False)
+        assert health.message.startswith("Keystone finds no enabled member")
         assert await env.reason("Ready") == "AllReady"
 
         monkeypatch.setattr(Directory, "group_names", AsyncMock(return_value=["Staff"]))
