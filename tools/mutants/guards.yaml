@@ -13,6 +13,16 @@ moorage/openstack/scripts/access_change.py:
   tests: [tests/keystone/backend/rollout/test_access_change.py]
 moorage/keystone/backend/settings/compare/ldap_options.py:
   tests: [tests/keystone/backend/settings/test_edit_warnings.py]
+moorage/openstack/scripts/directory_sample.py:
+  tests: [tests/keystone/backend/rollout/test_directory_sample.py]
+  functions: [compare, _suspects, other_names]
+moorage/keystone/backend/settings/compare/effects.py:
+  tests: [tests/keystone/backend/settings/test_effects.py, tests/keystone/backend/settings/test_edit_warnings.py]
+  functions: [_covers_tree, enables_everyone, _implies, _conditions]
+moorage/keystone/backend/rollout/ldap_removals.py:
+  tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
+moorage/keystone/backend/rollout/reverts.py:
+  tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
 moorage/keystone/backend/rollout/provider_comparison.py:
   tests: [tests/keystone/backend/rollout/test_provider_comparison.py]
 moorage/keystone/backend/rollout/remaining_access.py:

@@ -36,7 +36,7 @@ def remainders(before: Account, after: Account, has_delegation: bool) -> Iterato
     yield Remainder(
         "keystone-cache",
         "the account in Keystone's cache, if its processes do not share one or the directory changed",
-        "[cache] expiration_time passes (10 minutes by default)",
+        "[identity] cache_time passes (10 minutes by default)",
     )
 
     if has_delegation:

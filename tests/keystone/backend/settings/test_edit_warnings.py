@@ -121,7 +121,7 @@ def test_events_count_each_direction_and_give_the_delay_of_a_flag(after, change,
 
     assert list(warnings) == reasons
     assert all(message.startswith("some") for message in warnings.values())
-    assert ("expiration_time" in str(warnings)) is names_cache
+    assert ("cache_time" in str(warnings)) is names_cache
 
 
 @pytest.mark.parametrize(

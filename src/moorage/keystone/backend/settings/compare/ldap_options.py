@@ -29,7 +29,7 @@ ACCESS_WIDENED: Final = "AccessWidened"
 ACCESS_EVENTS: Final = (ACCESS_REDUCED, ACCESS_WIDENED)
 """The reasons of the events that count the users who lose or gain access through an edit."""
 _CACHE_DELAY: Final = (
-    "Keystone's cache can admit disabled users until [cache] expiration_time has passed (10 minutes by default)"
+    "Keystone's cache can admit disabled users until [identity] cache_time has passed (10 minutes by default)"
 )
 _SEARCH_PREFIXES: Final = ("user_", "group_", "suffix", "query_scope", "alias_dereferencing")
 """These options say which entries Keystone finds. All others say how it connects."""
