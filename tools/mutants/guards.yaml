@@ -12,10 +12,18 @@ moorage/keystone/backend/rollout/ldap_comparison.py:
 moorage/openstack/scripts/access_change.py:
   tests: [tests/keystone/backend/rollout/test_access_change.py]
 moorage/keystone/backend/settings/compare/ldap_options.py:
-  tests: [tests/keystone/backend/settings/test_edit_warnings.py]
+  tests: [tests/keystone/backend/settings/test_edit_warnings.py, tests/keystone/backend/rollout/test_ldap_removals.py]
 moorage/openstack/scripts/directory_sample.py:
   tests: [tests/keystone/backend/rollout/test_directory_sample.py]
   functions: [compare, _suspects, other_names]
+  equivalent:
+    - reason: They only save searches.
+      mutants:
+        - "compare: unseen = [name for name in others.people if name not in after.people] -> unseen = [name for name in others.people]"
+        - "compare: if 'restored' in sought['options'] and samples.affected: -> if 'restored' in sought['options']:"
+    - reason: Keystone cannot log in a name that two entries share.
+      mutants:
+        - "SampledDirectory.other_names: yield from self._user_values(equals(ours, name), theirs, limit=1) -> yield from self._user_values(equals(ours, name), theirs, limit=2)"
 moorage/keystone/backend/settings/compare/effects.py:
   tests: [tests/keystone/backend/settings/test_effects.py, tests/keystone/backend/settings/test_edit_warnings.py]
   functions: [_covers_tree, enables_everyone, _implies, _conditions]
@@ -23,6 +31,10 @@ moorage/keystone/backend/rollout/ldap_removals.py:
   tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
 moorage/keystone/backend/rollout/reverts.py:
   tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
+  equivalent:
+    - reason: It only saves time in a reconcile without an edit.
+      mutants:
+        - "replaced_search: if previous and previous.spec != backend.spec and (_digest(previous.spec) != _digest(backend.spec)): -> if previous and _digest(previous.spec) != _digest(backend.spec):"
 moorage/keystone/backend/rollout/provider_comparison.py:
   tests: [tests/keystone/backend/rollout/test_provider_comparison.py]
 moorage/keystone/backend/rollout/remaining_access.py:

@@ -210,7 +210,7 @@ def compare(sought: Sought, directory: Callable[[str], SampledDirectory], sample
         unseen = [name for name in others.people if name not in after.people]
         names = [*unseen, *declared.other_names(unseen, today)]
 
-        before = before.joined(today.look_up([name for name in others.groups if name not in before.groups], names))
+        before = before.joined(today.look_up([], names))
         after = after.joined(others).joined(declared.look_up([], names))
 
     samples = Samples(before, after, after)

@@ -1,6 +1,7 @@
 """The sample finds the few people whom an edit affects among many. The directory is in memory."""
 
 from contextlib import nullcontext
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -10,7 +11,8 @@ from tests.keystone.backend.ldap_edits import options_edit
 from tests.real.directory import CORP
 
 from moorage.keystone.backend.clients.ldap import estimate
-from moorage.openstack.scripts.access_change import change_of
+from moorage.openstack.scripts.access_change import Access, Person, change_of
+from moorage.openstack.scripts.directory_sample import compare
 
 PEOPLE = f"ou=people,{CORP}"
 COMMON = {"group_tree_dn": f"ou=groups,{CORP}", "groups": [{"name": "staff"}]}
@@ -20,7 +22,7 @@ UNUSUAL = {60: {"employeetype": "guest"}, 61: {"title": "FALSE"}}
 
 
 def _entries():
-    for number in range(100):
+    for number in (99, *range(99)):
         usual = {"objectclass": "inetOrgPerson", "uid": f"u{number}", "sn": f"s{number}", "employeetype": "staff"}
         attributes = usual | {"title": "TRUE"} | UNUSUAL.get(number, {})
         yield f"uid=u{number},{PEOPLE}", {name: [value] for name, value in attributes.items()}
@@ -84,6 +86,7 @@ EDITS = {
     "a flag in place of a lost filter": (NO_GUEST, FLAG, "login ('u61')", "login ('u60')", True),
     "a lost name": ({}, NO_NAME, "26 of 26 sampled users must log in with another name", "", True),
     "a lost filter and a stated name": (NO_GUEST, {"user_name_attribute": "sn"}, "another name", "('s60')", True),
+    "a first filter and a stated name": ({}, NO_GUEST | {"user_name_attribute": "sn"}, "26 of 27", "", False),
     "a group that becomes visible": ({"group_filter": "(ou=other)"}, {}, "", "membership of 'staff'", True),
 }
 
@@ -97,11 +100,31 @@ def test_sample_has_the_affected_people(searches, before, after, losses, gains, 
     assert change.is_mistake is is_mistake
 
 
-@pytest.mark.parametrize("groups", [COMMON["groups"], []])
-def test_remaining_people_are_sought_if_the_whole_sample_is_excluded(searches, groups):
-    samples = samples_of({"groups": groups}, {"groups": groups, "user_filter": "(uid=u25)"})
+@pytest.mark.parametrize(("groups", "remaining"), [(COMMON["groups"], "(uid=u25)"), ([], "(uid=u55)")])
+def test_remaining_people_are_sought_if_the_whole_sample_is_excluded(searches, groups, remaining):
+    samples = samples_of({"groups": groups}, {"groups": groups, "user_filter": remaining})
 
-    assert "u25" in samples.declared.people
+    assert samples.declared.people
+    assert change_of(samples, is_revert=False).gains == ""
+
+
+def test_remaining_member_is_sought_although_others_remain(searches):
+    samples = samples_of({}, {"user_filter": "(|(uid=u25)(uid=u99))"})
+
+    assert samples.declared.members == ["u25"]
+
+
+def test_no_second_sample_is_taken_for_a_removal_that_leaves_people(searches):
+    assert len(samples_of({"groups": []}, {"groups": []} | NO_GUEST).declared.people) == 24
+
+
+def test_sample_of_another_server_replaces_todays():
+    sought = estimate.sought_in(options_edit(COMMON, COMMON | {"url": "ldap://other.test"}))
+    served = Access([], {name: Person(name, frozenset()) for name in ("u0", "missing")})
+
+    samples = compare(sought, partial(estimate._Directory, Connection(), None, sought), served)
+
+    assert (samples.today, [*samples.declared.people]) == (served, ["u0"])
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from tests.keystone.backend.ldap_edits import ldap_spec
+from tests.keystone.external import federated
 from tests.real.directory import CORP
 
 from moorage.apiserver.patch import merge_patch
@@ -49,7 +50,8 @@ PARTS = {
     "a lost filter": (only("(a=1)"), {}, None),
     "a group filter": (GROUPS, GROUPS | {"group_filter": "(a=1)"}, GROUPS | {"group_filter": "(a=1)"}),
     "a filter of first groups": ({}, GROUPS | {"group_filter": "(a=1)"}, None),
-    "a first flag": (SUB, FLAG, SUB | FLAG),
+    "a first flag": ({}, FLAG, FLAG),
+    "a first flag beside a lost option": (SUB, FLAG, SUB | FLAG),
     "a flag that replaces another": ({"user_enabled_attribute": "old"}, FLAG, None),
     "a flag that repeats the defaults": ({}, {"user_enabled_invert": "true", "user_enabled_default": "false"}, None),
     "an ignored flag": ({}, {"user_attribute_ignore": "enabled"}, None),
@@ -59,10 +61,12 @@ PARTS = {
 }
 
 
-@pytest.mark.parametrize("cause", [TYPO, {"user_id_attribute": "mail"}], ids=["stored hold", "new IDs"])
+@pytest.mark.parametrize(
+    ("cause", "status"), [(TYPO, {}), ({"user_id_attribute": "mail"}, {"heldChange": None})], ids=["stored", "new IDs"]
+)
 @pytest.mark.parametrize(("before", "after", "served"), PARTS.values(), ids=PARTS)
-def test_part_that_only_removes_access_joins_the_running_settings(cause, before, after, served):
-    gated = gate(edited(before, after | cause))
+def test_part_that_only_removes_access_joins_the_running_settings(cause, status, before, after, served):
+    gated = gate(edited(before, after | cause, status))
 
     assert (gated.removal and gated.backend.spec) == (served and ldap_spec(**served))
 
@@ -122,6 +126,22 @@ def test_failed_part_gives_way_to_the_next_until_something_changes():
     assert removal(second, annotations={PROBE_AT: "now"}).fields == (FILTER,)
     assert removal(second, {"observedGeneration": 3}, generation=3).fields == (FILTER,)
     assert removal(second, {"heldChange": {"revision": "2-new"}}).fields == (FILTER,)
+
+
+@pytest.mark.parametrize(
+    ("after", "path"),
+    [({"group_filter": "(a=1)"}, "spec.ldap.groups.filter"), (FLAG, "spec.extraOptions[user_enabled_attribute]")],
+)
+def test_part_is_named_by_its_field(after, path):
+    assert gate(edited(GROUPS, GROUPS | TYPO | after)).removal.fields == (path,)
+
+
+def test_held_provider_has_no_such_part():
+    obj = federated.oidc()
+    status = {"accepted": record(KIND.parse(obj)).to_wire(), "heldChange": HOLD | {"cause": "UnusableSettings"}}
+    held = KIND.parse(merge_patch(obj, {"metadata": {"generation": 2}, "status": status | {"observedGeneration": 2}}))
+
+    assert gate(held) == (held, None, None)
 
 
 def test_served_part_has_the_declared_roles_and_no_rejection_of_other_settings():

@@ -2,7 +2,8 @@
 
 import pytest
 
-from moorage.keystone.backend.settings.compare.effects import Effect, of_config, of_mappings, of_rules
+from moorage.keystone.backend.settings.compare.effects import Effect, enables_everyone, of_config, of_mappings, of_rules
+from moorage.keystone.backend.settings.ldap.stored import effective_options
 
 WIDENS, CUTS, IDS = Effect
 STAFF = {"group": {"id": "staff"}}
@@ -26,6 +27,7 @@ STAFF = {"group": {"id": "staff"}}
         ("user_enabled_attribute", "active", "locked", {WIDENS, CUTS}),
         ("user_enabled_emulation", None, True, {CUTS}),
         ("user_filter", "(!(a=1))", "(!(|(a=1)(a=2)))", {CUTS}),
+        ("user_filter", "(!(a=1))(!(a=2))", "(!(|(a=1)(a=2)))", set()),
         ("user_enabled_invert", None, "no", set()),
         ("query_scope", None, "sub", {WIDENS}),
         ("url", "ldap://a:389/", "ldaps://a,ldaps://b", set()),
@@ -35,6 +37,15 @@ STAFF = {"group": {"id": "staff"}}
 )
 def test_option(option, old, new, expected):
     assert of_config({"ldap": {option: old}}, {"ldap": {option: new}}) == expected
+
+
+@pytest.mark.parametrize(
+    ("mask", "default", "expected"), [("2", "512", True), ("2", "514", False), ("6", "2", True), ("", "true", True)]
+)
+def test_default_decides_who_is_enabled_without_an_attribute(mask, default, expected):
+    options = effective_options({"ldap": {"user_enabled_mask": mask, "user_enabled_default": default}})
+
+    assert enables_everyone(options) is expected
 
 
 def rule(*local, claim="OIDC-sub", user=None, **condition):

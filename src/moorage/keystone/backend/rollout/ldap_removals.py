@@ -58,12 +58,12 @@ def next_removal(
 ) -> Removal | None:
     """Return the part to roll out now, if there is one. `held` is the hold that the spec alone shows."""
     held = held or _stored_hold(declared)
-    if held is None or declared.metadata.deletion_timestamp or not (accepted.spec.ldap and declared.spec.ldap):
+    if held is None or declared.metadata.deletion_timestamp or declared.spec.ldap is None:
         return None
 
-    edit = json_digest([declared.metadata.generation, declared.metadata.annotations.get(PROBE_AT), held.revision])[:16]
-    stored = (item for item in declared.status.rejections or () if item.settings == edit)
-    failed = next((item.fields or () for item in stored), ())
+    edit = json_digest([declared.metadata.generation, declared.metadata.annotations.get(PROBE_AT), held.revision])
+    rejections = (item.to_change() for item in declared.status.rejections or () if item.settings == edit)
+    failed = next((rejection.fields for rejection in rejections), ())
     blames_secret = any(path.endswith("SecretRef") for path in held.fields)
 
     for path, spec in _narrowed(accepted.spec, declared.spec):
@@ -77,7 +77,7 @@ def next_removal(
 
 def _stored_hold(backend: KeystoneIdentityBackend) -> HeldChange | None:
     """Return the hold of the current generation's LDAP settings, unless it is being forced."""
-    if backend.status.held_change is None or backend.status.observed_generation != backend.metadata.generation:
+    if backend.status.observed_generation != backend.metadata.generation:
         return None
 
     held = combined(causes.stored_hold(backend, cause) for cause in _FOUND_BY_RECONCILE)

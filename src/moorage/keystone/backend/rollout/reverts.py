@@ -21,21 +21,21 @@ _REVERT_WINDOW: Final = timedelta(days=1)
 def replaced_search(backend: KeystoneIdentityBackend, now: datetime) -> ReplacedSearch | None:
     """Return the record to store once this backend's settings are in effect."""
     previous = accepted_backend(backend)
-    if previous is None or previous.status.accepted is None:
-        return None
-
-    is_edited = previous.spec.ldap != backend.spec.ldap or previous.spec.extra_options != backend.spec.extra_options
-    if is_edited and _digest(previous.spec) != _digest(backend.spec):
+    if previous and previous.spec != backend.spec and _digest(previous.spec) != _digest(backend.spec):
         return ReplacedSearch(digest=_digest(previous.spec), until=format_timestamp(now + _REVERT_WINDOW))
-    return previous.status.accepted.replaced_search
+    return _stored(backend)
 
 
 def is_revert(backend: KeystoneIdentityBackend, now: datetime) -> bool:
-    replaced = backend.status.accepted.replaced_search if backend.status.accepted else None
+    replaced = _stored(backend)
     if replaced is None or now >= datetime.fromisoformat(replaced.until):
         return False
     return replaced.digest == _digest(backend.spec)
 
 
+def _stored(backend: KeystoneIdentityBackend) -> ReplacedSearch | None:
+    return backend.status.accepted.replaced_search if backend.status.accepted else None
+
+
 def _digest(spec: Spec) -> str:
-    return json_digest(search_of(spec))[:16]
+    return json_digest(search_of(spec))
