@@ -21,37 +21,80 @@ def _resource(api_version, kind, name, **fields):
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": "openstack"}, **fields}
 
 
+def output_of(done):
+    return (done.stdout + done.stderr).rstrip()
+
+
+def people_in(access):
+    return {person for person, _ in access}
+
+
 class Site:
     """The folder `old` has the working manifests, and `new` the edited ones."""
 
     def __init__(self, folder, cloud):
         self.folder = folder
         self.cloud = cloud
+        self.deleted_secrets = {}
 
     def attach(self, source):
         self.source = source
         self.write("old", source.manifest)
         self.restore()
 
-    def restore(self):
-        done = self.apply("old")
-        assert done.returncode == 0, done.stdout + done.stderr
+    def check_working(self):
+        """Record everybody's access as `working`, and compare it with the source's description."""
+        roles = self.source.roles
+        self.working = self.access()
 
-    def write(self, name, manifest):
+        assert people_in(self.working) == {person for person, role in roles.items() if role is not None}
+        assert self.working >= {(person, role) for person, role in roles.items() if role}
+
+    def restore(self, *, force=False):
+        done = self.apply("old")
+        if force and done.returncode:
+            forced = self.run(f"force-rollout KeystoneIdentityBackend {self.source.name} {self.target}")
+            assert forced.returncode == 0, output_of(done) + output_of(forced)
+            done = self.apply("old")
+
+        assert done.returncode == 0, output_of(done)
+
+    def apply(self, name, timeout="5m"):
+        done = self.run_apply(name, timeout)
+        self.settle()
+        return done
+
+    def settle(self):
+        """Wait for whatever may still change after a command."""
+
+    def flush_cache(self):
+        """Keystone has no cache by default."""
+
+    def write(self, name, manifest, secrets=None):
+        """`secrets` maps names to changed data, or to None for a Secret that is deleted."""
         variables = self.source.variables | {"keystone": self.reference, "keystone_typo": "{name: typo}"}
         folder = self.folder / name
         folder.mkdir(exist_ok=True)
         (folder / "backend.yaml").write_text(Template(manifest).substitute(variables))
-        (folder / "others.yaml").write_text(yaml.safe_dump_all(self.others()))
+
+        changes = secrets or {}
+        self.deleted_secrets[name] = [secret for secret, data in changes.items() if data is None]
+        resources = [
+            _resource("v1", "Secret", secret, stringData=data | changes.get(secret, {}))
+            for secret, data in self.source.secrets.items()
+            if secret not in self.deleted_secrets[name]
+        ]
+        (folder / "others.yaml").write_text(yaml.safe_dump_all([*resources, *self.others()]))
 
     def others(self):
-        return [_resource("v1", "Secret", name, stringData=data) for name, data in self.source.secrets.items()]
+        return []
 
     def run(self, arguments):
         return run_moorage(arguments.split(), self.folder, env=os.environ | self.variables)
 
     def access(self):
         """Log everybody in. Return pairs of a person and something that they have: an account or a role."""
+        self.flush_cache()
         found = set()
         for person in self.source.roles:
             if token := self.source.log_in(person):
@@ -65,6 +108,7 @@ class Site:
 
 class Operator(Site):
     reference = "{name: keystone}"
+    target = "-n openstack"
 
     @classmethod
     @contextmanager
@@ -79,10 +123,15 @@ class Operator(Site):
     def authenticate(self, method, credential, project=""):
         return self.cloud.authenticate(method, credential, project)
 
-    def apply(self, name, timeout="5m"):
-        done = self.run(f"apply -f {name} --wait --timeout {timeout}")
+    def run_apply(self, name, timeout="5m"):
+        for secret in self.deleted_secrets[name]:
+            deleted = self.run(f"delete Secret {secret} -n openstack")
+            assert deleted.returncode == 0, output_of(deleted)
+
+        return self.run(f"apply -f {name} --wait --timeout {timeout}")
+
+    def settle(self):
         poll(self._has_one_pod, what="the rollout has ended", limit=300, interval=0.5)
-        return done
 
     def _has_one_pod(self):
         pods = json.loads(self.run("get pods -n openstack -o json").stdout)["items"]
@@ -91,6 +140,7 @@ class Operator(Site):
 
 class State30(Site):
     reference = "{name: cloud, kind: ExternalKeystone}"
+    target = "--state state.json"
     release = 30
 
     @classmethod
@@ -108,12 +158,11 @@ class State30(Site):
         (self.cloud.etc / "ldap-ca.pem").write_text(source.secrets.get("ca", {}).get("ca.crt", ""))
         super().attach(source)
 
-    def access(self):
+    def flush_cache(self):
         """A cached user or role would hide the effect of an edit for minutes."""
         with socket.create_connection(("127.0.0.1", self.cloud.memcached_port)) as memcached:
             memcached.sendall(b"flush_all\r\n")
             assert memcached.recv(16) == b"OK\r\n"
-        return super().access()
 
     def others(self):
         spec = {
@@ -123,14 +172,14 @@ class State30(Site):
             "ldapCAFile": "/etc/keystone/ldap-ca.pem",
         }
         keystone = _resource("keystone.openstack.c5c3.io/v1alpha1", "ExternalKeystone", "cloud", spec=spec)
-        return [*super().others(), keystone]
+        return [keystone]
 
     def authenticate(self, method, credential, project=""):
         scope = {"scope": {"project": {"name": project, "domain": {"id": "default"}}}} if project else {}
         auth = {"identity": {"methods": [method], method: credential}, **scope}
         return requests.post(f"{self.cloud.url}/auth/tokens", json={"auth": auth}, timeout=60)
 
-    def apply(self, name, timeout=None):
+    def run_apply(self, name, timeout=None):
         return self.run(f"apply -f {name} --os-cloud {CLOUD} --state state.json --yes")
 
 

@@ -11,16 +11,17 @@ from tests.real.providers.oidc_provider import SECRET, oidc_provider
 from tests.real.samba import samba
 
 
-def _manifest(name, settings, **roles):
-    groups = "".join(
-        f"""\
+def declared_group(group, role):
+    return f"""\
     - name: {group}
       roleAssignments:
         - role: {role}
           project: {{name: {PROJECT}, domainName: Default}}
 """
-        for group, role in roles.items()
-    )
+
+
+def _manifest(name, settings, **roles):
+    groups = "".join(declared_group(group, role) for group, role in roles.items())
     return f"""\
 apiVersion: keystone.openstack.c5c3.io/v1alpha1
 kind: KeystoneIdentityBackend
@@ -45,7 +46,9 @@ def _unit(name, parent=CORP):
 
 
 def _group(name, *members):
-    listed = "".join(f"uniqueMember: uid={member},ou=people,{CORP}\n" for member in members)
+    """A member is a name in ou=people, or a name followed by its units."""
+    paths = (member if "," in member else f"{member},ou=people" for member in members)
+    listed = "".join(f"uniqueMember: uid={path},{CORP}\n" for path in paths)
     return f"dn: cn={name},ou=groups,{CORP}\nobjectClass: groupOfUniqueNames\ncn: {name}\n{listed}"
 
 
@@ -64,20 +67,23 @@ class Directory:
 
 class OpenLDAP(Directory):
     roles = {
-        "developer": "member", "auditor": "reader", "branch": "member", "contractor": "", "guest": None, "left": None
+        "developer": "member", "auditor": "reader", "branch": "member", "contractor": "",
+        "guest": None, "partner": None, "left": None,
     }  # fmt: skip
     """Each person's highest role, or None if they cannot log in."""
     ldif = "\n".join(
         [
             _unit("groups"),
+            _unit("partners"),
             _unit("branch", f"ou=people,{CORP}"),
             _person("developer"),
             _person("auditor"),
             _person("branch", parent="ou=branch,ou=people"),
             _person("contractor", kind="contractor"),
             _person("guest", kind="guest"),
+            _person("partner", parent="ou=partners"),
             _person("left", is_active="FALSE"),
-            _group("developers", "developer", "branch,ou=branch", "guest", "left"),
+            _group("developers", "developer", "branch,ou=branch,ou=people", "guest", "partner,ou=partners", "left"),
             _group("auditors", "auditor"),
         ]
     )
@@ -118,7 +124,7 @@ class OpenLDAP(Directory):
 
 
 class Samba(Directory):
-    roles = {"plain": "member", "branch": "member", "nested": "", "ungrouped": "", "disabled": None}
+    roles = {"plain": "member", "branch": "member", "nested": "", "ungrouped": "", "visitor": None, "disabled": None}
     manifest = _manifest(
         "corp",
         """\
@@ -130,6 +136,7 @@ class Samba(Directory):
     suffix: DC=corp,DC=test
     users:
       treeDN: OU=People,DC=corp,DC=test
+      filter: (!(employeeType=guest))
       objectClass: person
       idAttribute: sAMAccountName
       nameAttribute: sAMAccountName
@@ -151,9 +158,25 @@ class Samba(Directory):
     @contextmanager
     def serve(cls, site):
         with samba(site.folder / "directory") as directory:
+            directory.add_member("cloud", directory.add_user("visitor", employeeType="guest"))
+            directory.add_group("auditors", directory.add_user("auditor", parent=directory.branch_dn))
+
             source = cls(site, directory.tls_url, directory.bind_dn, directory.bind_password)
+            source.directory = directory
             source.secrets["ca"] = {"ca.crt": directory.authority.pem.decode()}
             yield source
+
+    def log_in(self, person):
+        """Samba itself refuses a disabled user's password, so that user shows a token from before."""
+        if person != "disabled":
+            return super().log_in(person)
+
+        self.directory.enable(person)
+        token = super().log_in(person)
+        self.directory.disable(person)
+
+        self.site.flush_cache()
+        return token and self.site.authenticate("token", {"id": token}).headers.get("X-Subject-Token")
 
 
 class NestedSamba(Samba):

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from .sites import Operator, State25, State30
+from .sites import Operator, State25, State30, output_of, people_in
 from .slips import slips
 from .sources import OIDC, NestedSamba, OpenLDAP, Samba
 
@@ -21,20 +21,8 @@ def pytest_generate_tests(metafunc):
 
 
 @pytest.fixture(scope="class")
-def site(request, tmp_path_factory):
-    site_class, source_class = request.cls.site_class, request.cls.source_class
-    with site_class.open(tmp_path_factory.mktemp("slips")) as site, source_class.serve(site) as source:
-        site.attach(source)
-        site.working = site.access()
-        site.findings = findings(site, "old")
-
-        assert people_in(site.working) == {person for person, role in source.roles.items() if role is not None}
-        assert site.working >= {(person, role) for person, role in source.roles.items() if role}
-        yield site
-
-
-def people_in(access):
-    return {person for person, _ in access}
+def usual_findings(site):
+    return findings(site, "old")
 
 
 def findings(site, folder):
@@ -46,7 +34,7 @@ def findings(site, folder):
 class Slips:
     in_ci = ()
 
-    def test_slip_changes_no_access_without_a_warning(self, site, slip, record_property):
+    def test_slip_changes_no_access_without_a_warning(self, site, usual_findings, slip, record_property):
         site.write("new", slip.manifest)
         warnings = findings(site, "new")
         if warnings is None:
@@ -65,9 +53,9 @@ class Slips:
             record_property("result", "held" if applied.returncode else "harmless")
             return
 
-        output = applied.stdout + applied.stderr
+        output = output_of(applied)
         assert site.access() == site.working, "the revert does not restore the access"
-        assert warnings - site.findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
+        assert warnings - usual_findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
         record_property("result", "warned")
 
         if slip.path.startswith(("ldap", "extraOptions")) and (losers := people_in(site.working - access)):
