@@ -3,14 +3,16 @@
 import json
 import os
 import socket
+from configparser import ConfigParser
 from contextlib import contextmanager
 from string import Template
 
 import requests
 import yaml
 from tests.cli.runner import run_moorage
+from tests.e2e.example import QUICK
 from tests.e2e.sign_on.cloud import PROJECT, sign_on_cloud
-from tests.real.existing_cloud import CLOUD, existing_cloud
+from tests.real.existing_cloud import ADMIN_PROJECT, CLOUD, existing_cloud
 from tests.real.process import poll
 
 from moorage.core.conditions import is_ready
@@ -120,6 +122,21 @@ class Operator(Site):
     def variables(self):
         return self.cloud.variables
 
+    @property
+    def url(self):
+        return f"{self.cloud.base}/v3"
+
+    def admin_token(self):
+        return self.cloud.admin_token()
+
+    def configure(self, sections):
+        """Restart Keystone with these sections of keystone.conf, instead of those of an earlier call."""
+        with self.cloud.editing("keystone.yaml") as spec:
+            usual = QUICK["extraConfig"]
+            spec["extraConfig"] = {name: usual.get(name, {}) | sections.get(name, {}) for name in usual | sections}
+        self.cloud.apply()
+        self.settle()
+
     def authenticate(self, method, credential, project=""):
         return self.cloud.authenticate(method, credential, project)
 
@@ -129,6 +146,11 @@ class Operator(Site):
             assert deleted.returncode == 0, output_of(deleted)
 
         return self.run(f"apply -f {name} --wait --timeout {timeout}")
+
+    def delete(self, name):
+        done = self.run(f"delete -f {name}")
+        self.settle()
+        return done
 
     def settle(self):
         poll(self._has_one_pod, what="the rollout has ended", limit=300, interval=0.5)
@@ -153,6 +175,21 @@ class State30(Site):
     @property
     def variables(self):
         return {"OS_CLIENT_CONFIG_FILE": str(self.cloud.clouds_yaml)}
+
+    @property
+    def url(self):
+        return self.cloud.url
+
+    def admin_token(self):
+        return self.cloud.login("admin", self.cloud.password, scope=ADMIN_PROJECT).token
+
+    def configure(self, sections):
+        """Restart Keystone with these sections of keystone.conf. memcached keeps its entries."""
+        parser = ConfigParser()
+        parser.read_dict(sections)
+        with (self.cloud.settings / "test.conf").open("w") as file:
+            parser.write(file)
+        self.cloud.restart()
 
     def attach(self, source):
         (self.cloud.etc / "ldap-ca.pem").write_text(source.secrets.get("ca", {}).get("ca.crt", ""))
@@ -181,6 +218,9 @@ class State30(Site):
 
     def run_apply(self, name, timeout=None):
         return self.run(f"apply -f {name} --os-cloud {CLOUD} --state state.json --yes")
+
+    def delete(self, name):
+        return self.run(f"delete -f {name} --os-cloud {CLOUD} --state state.json --yes")
 
 
 class State25(State30):

@@ -55,8 +55,9 @@ def _group(name, *members):
 class Directory:
     name = "corp"
 
-    def __init__(self, site, url, user, password):
+    def __init__(self, site, directory, url, user, password):
         self.site = site
+        self.directory = directory
         self.variables = {"url": url, "url_typo": f"{url.partition(':')[0]}://127.0.0.1:{free_port()}"}
         self.secrets = {"bind": {"username": user, "password": password}}
 
@@ -120,7 +121,7 @@ class OpenLDAP(Directory):
     @contextmanager
     def serve(cls, site):
         with corp(site.folder / "directory", users=0, more_ldif=cls.ldif) as directory:
-            yield cls(site, directory.url, CORP_READER, CORP_PASSWORD)
+            yield cls(site, directory, directory.url, CORP_READER, CORP_PASSWORD)
 
 
 class Samba(Directory):
@@ -161,8 +162,7 @@ class Samba(Directory):
             directory.add_member("cloud", directory.add_user("visitor", employeeType="guest"))
             directory.add_group("auditors", directory.add_user("auditor", parent=directory.branch_dn))
 
-            source = cls(site, directory.tls_url, directory.bind_dn, directory.bind_password)
-            source.directory = directory
+            source = cls(site, directory, directory.tls_url, directory.bind_dn, directory.bind_password)
             source.secrets["ca"] = {"ca.crt": directory.authority.pem.decode()}
             yield source
 
