@@ -135,7 +135,8 @@ class OptionsEdit:
         omitted = ", ".join(
             f"{path_of(name)} (now {escaped(self.served[name])}, default {self.shown(name)})" for name in self.omitted
         )
-        return f"{effect}, because the edit omits {omitted}. Restore the omitted lines. {intent}, set the default explicitly"
+        fix = f"Restore the omitted lines. {intent}, set the default explicitly"
+        return f"{effect}, because the edit omits {omitted}. {fix}"
 
     def warnings(self, change: AccessChange) -> dict[str, str]:
         """Return the events for a change that rolls out, by reason."""
