@@ -66,6 +66,11 @@ class Gate(RuleBasedStateMachine):
     def toggle_hidden_group(self):
         self._declare(hides_group=not self.declared.hides_group)
 
+    @precondition(lambda self: self.site.has_people)
+    @rule()
+    def exclude_leaver(self):
+        self._declare(leavers=self.declared.leavers + 1)
+
     @precondition(lambda self: self.declared != self.served)
     @rule()
     def revert(self):
@@ -161,6 +166,13 @@ class Gate(RuleBasedStateMachine):
             assert site.works(self.served), "failing settings replaced working ones"
             assert not self.served.is_mistake_after(before), "a mistake has cost somebody their access"
             assert not self.removed_roles & self.run(site.granted()), "a removal of access waits"
+            if site.shows_password or self.declared.password == before.password:
+                assert self.served.leavers == self.declared.leavers, "a narrower filter waits"
+
+        assert self.served.leavers >= before.leavers, "a leaver has regained their access"
+        is_held_whole = self.served.address != self.declared.address
+        if is_held_whole:
+            assert self.served.hides_group == before.hides_group, "a part of a held edit has skipped its test"
         if site.has_ids:
             assert self.run(site.serves_other_ids()) == self.has_consented, "the IDs do not follow the consent"
 

@@ -159,6 +159,18 @@ async def test_narrower_filter_that_fails_its_test_stays_held(env, mistake):
     assert len(held.each) == 1
 
 
+@pytest.mark.parametrize("env", [*TESTED, "Files"], indirect=True)
+async def test_narrower_filter_of_a_held_edit_is_tested_once_an_outage_ends(env):
+    before = await in_effect(env)
+    env.is_down = env.cloud.directory_is_down = True
+    await hold_after(env, ldap=CAUSES["new IDs"])
+    assert await in_effect(env) == before
+
+    env.is_down = env.cloud.directory_is_down = False
+    await env.settle()
+    assert users_with(await in_effect(env)) == [USER]
+
+
 @pytest.mark.parametrize("env", ["API"], indirect=True)
 async def test_option_that_was_added_by_hand_is_removed_without_a_hold(env):
     await hold_after(env, extraOptions={"query_scope": "one"})

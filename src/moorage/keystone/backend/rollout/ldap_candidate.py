@@ -32,6 +32,7 @@ class Candidate:
         is_first: its file is not mounted or published yet, and the rollout is not forced.
         settings: identifies only the LDAP settings and their Secrets, if they replace others.
         trial: their test in a Job, if they replace those of a deployed Keystone.
+        is_removal: they add one part of a held edit to the settings in effect.
     """
 
     backend: KeystoneIdentityBackend
@@ -41,6 +42,12 @@ class Candidate:
     is_first: bool = False
     settings: str = ""
     trial: DirectoryTrial | None = None
+    is_removal: bool = False
+
+    @property
+    def must_pass(self) -> bool:
+        """Whether the settings need a passed test even during an outage. Other edits may be its repair."""
+        return self.is_removal or (self.trial is not None and self.trial.edit.omits_restriction)
 
     @property
     def is_change(self) -> bool:
@@ -78,7 +85,7 @@ def candidate_of(
         return Candidate(backend, target, revision, None, is_first=not mounted)
 
     settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
-    candidate = Candidate(backend, target, revision, replaces, settings=settings)
+    candidate = Candidate(backend, target, revision, replaces, settings=settings, is_removal=inputs.is_removal)
     return replace(candidate, trial=_trial_of(candidate, replaces, desired or project(backend, inputs), ctx.now()))
 
 

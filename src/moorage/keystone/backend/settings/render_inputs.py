@@ -70,6 +70,7 @@ class RenderInputs:
         directory: where the web server's files lie on the hosts of an ExternalKeystone.
         external: the spec of the backend's ExternalKeystone, if it has one and that exists.
         held: why the provider's served addresses and credentials must stay, if they must.
+        is_removal: the settings are those in effect with one part of a held LDAP edit.
     """
 
     secrets: Mapping[str, Data | None] = field(default_factory=dict, repr=False)
@@ -78,6 +79,7 @@ class RenderInputs:
     directory: str = HOST_DIRECTORY
     external: ExternalSpec | None = None
     held: HeldChange | None = None
+    is_removal: bool = False
 
 
 Materials = RenderInputs
