@@ -51,8 +51,33 @@ moorage/app/wait/obstacles.py:
   functions: [_names_other_provider]
 moorage/keystone/backend/rollout/removals.py:
   tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend/settings/test_bearer.py]
+  equivalent:
+    - reason: A candidate that only removes access starts from rules, and has rules. The default only satisfies mypy.
+      mutants:
+        - "_claims: return {remote.type for rule in backend.spec.mappings or () for remote in rule.remote} -> return {remote.type for rule in backend.spec.mappings for remote in rule.remote}"
+    - reason: Introspection has no such field, so nothing reads or records the value.
+      mutants:
+        - "without_removed_clients: if narrowed and old.verifies_jwts and (ages := [age for age in (old.max_token_age, new.max_token_age) if age]): -> if narrowed and (ages := [age for age in (old.max_token_age, new.max_token_age) if age]):"
 moorage/keystone/backend/settings/mappings/intersection.py:
   tests: [tests/keystone/backend/rollout/test_removals.py]
+  equivalent:
+    - reason: Every caller has rules. The default only satisfies mypy.
+      mutants:
+        - "expected_values: return {(item.type, value) for rule in rules or () for item in rule.remote for value in item.any_one_of or ()} -> return {(item.type, value) for rule in rules for item in rule.remote for value in item.any_one_of or ()}"
+moorage/keystone/backend/settings/assignments.py:
+  tests: [tests/keystone/backend/rollout/test_removals.py]
+  functions: [narrowed_groups, _without, differences]
+  equivalent:
+    - reason: A revoked role belongs to an accepted group, and an assignment always has three names.
+      mutants:
+        - "narrowed_groups: return tuple((_without(group, revoked, accepted.domain.name) for group in accepted.groups or ())) -> return tuple((_without(group, revoked, accepted.domain.name) for group in accepted.groups))"
+        - "differences: return sum((old != new for old, new in zip(one, other, strict=True))) -> return sum((old != new for old, new in zip(one, other, strict=False)))"
+moorage/keystone/backend/settings/oidc/bearer.py:
+  tests: [tests/keystone/backend/settings/test_bearer.py]
+  functions: [age_warnings, _needs_age_limit, _takes_access_from_claims]
+moorage/keystone/backend/reconcile/federation/report.py:
+  tests: [tests/keystone/backend/rollout/test_identity_changes.py]
+  functions: [_awaits_removals]
 moorage/openstack/trial/run.py:
   tests: [tests/openstack/test_trial_decisions.py]
   equivalent:

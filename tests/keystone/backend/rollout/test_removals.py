@@ -89,6 +89,22 @@ RULES = {
         [rule(member("g"), among("a"), among("b")), STAFF],
     ),
     "a split rule": ([team("g", "a", "b", "c")], [team("g", "a", "d"), team("g", "b")], [team("g", "a", "b")]),
+    "another rule for the group that stays": (
+        [team("g", "a", "b"), rule(member("g"), among("ann", claim="sub"))],
+        [team("g", "a", "c"), rule(member("g"), among("ann", claim="sub"))],
+        [team("g", "a"), rule(member("g"), among("ann", claim="sub"))],
+    ),
+    "a group before the user": (
+        [rule([member("g"), USER], SUB, among("a", "b"))],
+        [rule([member("g"), USER], SUB, among("a", "c")), rule([member("h"), USER], SUB, among("b"))],
+        [rule([member("g"), USER], SUB, among("a"))],
+    ),
+    "a group whose name is a placeholder now": ([STAFF, EXT], [STAFF, rule(member("{0}"), SUB)], WAITS),
+    "projects from a claim that hide others": (
+        [rule(project("web"), SUB), rule({"projectsJSON": "{0}"}, SUB, among("a", "b")), team("g", "a", "b")],
+        [rule(project("web"), SUB), rule({"projectsJSON": "{0}"}, SUB, among("a", "c")), team("g", "a", "c")],
+        [rule(project("web"), SUB), rule({"projectsJSON": "{0}"}, SUB, among("a", "b")), team("g", "a")],
+    ),
     "a second rule for everyone": ([team("g", "a", "b")], [team("g", "a"), rule(member("g"), SUB)], WAITS),
     "a removed and an added exclusion": (
         [rule(USER, SUB, outside("a"))],
@@ -157,8 +173,8 @@ RULES = {
     ),
     "new IDs and a deleted rule": ([ANYONE, STAFF, EXT], [BY_MAIL, STAFF], [ANYONE, STAFF]),
     "a deletion that would end the hold for new IDs": (
-        [rule([USER, member("staff")], SUB), rule([USER, member("ext")], SUB, among("ext"))],
-        [rule([USER, member("staff")], SUB), rule([USER, member("new")], MAIL)],
+        [rule([USER, member("staff")], SUB, among("staff")), rule([USER, member("ext")], SUB, among("ext"))],
+        [rule([USER, member("staff")], SUB, among("staff")), rule([USER, member("new")], MAIL)],
         WAITS,
     ),
     "a user who would match another rule": (
@@ -229,11 +245,41 @@ def test_rules_wait_while_the_provider_is_missing():
     accepted = backend([STAFF, EXT])
 
     assert with_removals(accepted, with_fields(backend([STAFF]), oidc=None)) == accepted
+    assert with_removals(with_fields(accepted, oidc=None), backend([STAFF])).spec.mappings == accepted.spec.mappings
 
 
 def test_no_rule_returns_during_a_hold():
     assert with_removals(backend([STAFF]), backend(None)).spec.mappings is None
     assert with_removals(backend(None), backend([STAFF])).spec.mappings is None
+
+
+JWT = {"enabled": True, "audiences": ["kept", "old"], "clientIDs": ["cli"], "maxTokenAgeSeconds": 600}
+ON = {"enabled": True}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [
+        ({"oauth2JWT": JWT}, {"oauth2JWT": JWT | {"audiences": ["kept", "new"]}}, JWT | {"audiences": ["kept"]}),
+        ({"oauth2JWT": JWT}, {"oauth2JWT": ON}, ON | {"maxTokenAgeSeconds": 600}),
+        ({"oauth2JWT": JWT}, {}, None),
+        ({}, {"oauth2JWT": JWT}, None),
+        ({"oauth2Introspection": ON}, {"oauth2JWT": JWT}, ON),
+    ],
+    ids=["an audience", "all recipients", "all tokens", "no token yet", "a limit that introspection lacks"],
+)
+def test_bearer_tokens_with(before, after, expected):
+    bearer = with_removals(backend([ANYONE], **before), backend([ANYONE], **after)).spec.oidc.bearer
+
+    assert (bearer and bearer.to_wire()) == expected
+
+
+def test_tokens_and_sessions_stay_unless_the_edit_limits_them():
+    accepted = backend([ANYONE], oauth2JWT=JWT)
+    stated_default = backend([ANYONE], oauth2JWT=JWT, sessionSeconds=accepted.spec.oidc.session_lifetime)
+
+    assert with_removals(accepted, stated_default) == accepted
+    assert with_removals(accepted, with_fields(accepted, oidc=None)) == accepted
 
 
 OPS = group("ops", "member")
@@ -245,6 +291,7 @@ ROLES = {
     "a removed and an added group": ([OPS, GUESTS], [OPS, group("new", "admin")], [OPS, {"name": "guests"}]),
     "a removed extra role": ([OPS | ON_SYSTEM], [OPS, GUESTS], [OPS]),
     "an extra role that stays": ([OPS | ON_SYSTEM, GUESTS], [OPS | ON_SYSTEM], [OPS | ON_SYSTEM, {"name": "guests"}]),
+    "a group without roles": ([OPS, {"name": "none"}], None, [{"name": "ops"}, {"name": "none"}]),
     "a renamed group": ([OPS, GUESTS], [OPS, group("visitors", "reader")], WAITS),
     "a misspelt role": ([OPS, GUESTS], [OPS, group("guests", "raeder")], WAITS),
     "a replacement of every role": ([OPS], [GUESTS], WAITS),

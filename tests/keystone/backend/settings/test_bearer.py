@@ -128,6 +128,13 @@ def test_kolla_ansible_cannot_limit_the_token_age(limit):
     assert age_warnings(oidc(oauth2JWT={"enabled": False} | limit), parent) == []
 
 
+def test_backend_without_rules_or_without_oidc_gets_no_age_warning():
+    without_rules = oidc(issuer="https://idp.example.org", oauth2Introspection=ON)
+    del without_rules["spec"]["mappings"]
+
+    assert age_warnings(without_rules) == age_warnings(saml()) == []
+
+
 KEYCLOAK = "https://idp.example.org/realms/corp"
 UNUSED_LIMIT = {"oauth2JWT": {"enabled": False, "maxTokenAgeSeconds": 300}}
 STAFF = {"group": {"id": "staff"}}
