@@ -76,7 +76,7 @@ moorage/keystone/backend/settings/oidc/bearer.py:
   tests: [tests/keystone/backend/settings/test_bearer.py]
   functions: [age_warnings, _needs_age_limit, _takes_access_from_claims]
 moorage/keystone/backend/reconcile/federation/report.py:
-  tests: [tests/keystone/backend/rollout/test_identity_changes.py]
+  tests: [tests/keystone/backend/rollout/test_removals.py]
   functions: [_awaits_removals]
 moorage/openstack/trial/run.py:
   tests: [tests/openstack/test_trial_decisions.py]
@@ -90,6 +90,9 @@ moorage/keystone/backend/reconcile/roles/ownership.py:
   tests: [tests/keystone/backend/reconcile/test_ownership_rules.py]
 moorage/keystone/backend/reconcile/roles/protection.py:
   tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py]
+moorage/keystone/backend/reconcile/roles/typos.py:
+  tests: [tests/keystone/backend/reconcile/test_directory_roles.py]
+  functions: [_closest]
 moorage/keystone/backend/reconcile/federation/group_gate.py:
   tests: [tests/keystone/backend/reconcile/test_group_gate.py]
   equivalent:

@@ -1,11 +1,16 @@
 """During a hold, the accepted rules and roles lose what the edit removes, and gain nothing."""
 
 import random
+from dataclasses import replace
 
 import pytest
+from tests.keystone.backend.snapshots import snapshot
 from tests.keystone.external.federated import ISSUER, oidc, saml
 from tests.keystone.roles import group
 
+from moorage.core.outcome import Done
+from moorage.keystone.backend.reconcile.federation.report import report
+from moorage.keystone.backend.reconcile.plan import Failure, UpdateDomain
 from moorage.keystone.backend.rollout.identity_gate import gate, record
 from moorage.keystone.backend.rollout.removals import with_fields, with_removals
 from moorage.keystone.mapping.engine import login
@@ -303,6 +308,28 @@ def test_roles_with(before, after, expected):
     groups = with_removals(backend([ANYONE], before), backend([ANYONE], after)).spec.groups
 
     assert [item.to_wire() for item in groups] == (expected or before)
+
+
+@pytest.mark.parametrize(
+    ("is_held", "has_record", "facts", "records"),
+    [
+        (True, True, {}, True),
+        (True, True, {"objects": None}, False),
+        (True, True, {"failure": Failure(UpdateDomain("1", {}), "no response", False)}, False),
+        (True, True, {"deployment_fault": "the mapping differs"}, False),
+        (True, False, {"objects": None}, True),
+        (False, True, {"objects": None}, True),
+    ],
+)
+def test_record_waits_until_keystone_has_the_removal(is_held, has_record, facts, records):
+    ready = snapshot({"type": "OIDC"})
+    status = ready.declared.status.model_copy(update={"accepted": record(ready.declared) if has_record else None})
+    declared = ready.declared.model_copy(update={"status": status})
+    in_effect = with_fields(declared, groups=None) if is_held else declared
+
+    state = replace(ready, declared=declared, served=in_effect, **facts)
+
+    assert ("accepted" in report(state, Done()).status) is records
 
 
 # --- Random edits, judged by the offline mapping engine
