@@ -122,10 +122,25 @@ async def test_the_last_detach_leaves_no_copy_of_a_password(env: KeystoneHarness
     assert await domains_secret(env) is None
     assert await generations(env) == []
     assert (await env.conditions())["IdentityBackendsReady"] == ("True", "IdentityBackendsNotRequired")
+
+
+@pytest.mark.parametrize("policy", ["Retain", "Delete"])
+async def test_domain_specific_drivers_stay_on_for_a_retained_domain(env: KeystoneHarness, policy: str) -> None:
+    key = Key(env.namespace, "acme")
+    await attach(env)
+    patch = {"metadata": {"finalizers": ["example.org/test"]}, "spec": {"domain": {"deletionPolicy": policy}}}
+    await env.client.patch(BACKEND.resource, key, patch)
+    await env.drive()
+
+    await env.client.delete(BACKEND.resource, key)
+    await env.drive()
+    await env.client.patch(BACKEND.resource, key, {"metadata": {"finalizers": None}})
+    await env.drive()
+
     config = await env.client.list(CONFIG_MAP, env.namespace)
     mounted = (await env.client.get(DEPLOYMENT, env.key))["spec"]["template"]["spec"]["volumes"][0]["configMap"]["name"]
     text = next(c["data"]["keystone.conf"] for c in config.items if c["metadata"]["name"] == mounted)
-    assert "domain_specific_drivers_enabled" not in text
+    assert ("domain_specific_drivers_enabled" in text) is (policy == "Retain")
 
 
 async def test_three_old_generations_are_kept(env: KeystoneHarness) -> None:

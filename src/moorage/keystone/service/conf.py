@@ -89,6 +89,11 @@ def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
     return {name: text.encode() for name, text in files.items()}
 
 
+def reads_domain_files(config: str) -> bool:
+    """Whether this keystone.conf has the options that LDAP backends need."""
+    return _DOMAIN_OPTIONS.items() <= read_ini(config).get("identity", {}).items()
+
+
 def running_config_fits(keystone: Keystone, facts: ConfigInputs) -> bool:
     """Whether the running configuration can serve the current backends and cache, so that their edits need not wait."""
     running = read_ini(facts.running)

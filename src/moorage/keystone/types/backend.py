@@ -112,6 +112,10 @@ class Domain(Model):
     )
     description: str | None = field(None, doc="Description of the domain, set in Manage mode.", max_length=1024)
 
+    @property
+    def is_deleted_with_backend(self) -> bool:
+        return self.mode == "Manage" and self.deletion_policy == "Delete"
+
 
 class LdapUsers(Model):
     """Location and attributes of users. Unset fields keep Keystone's defaults."""

@@ -117,11 +117,15 @@ def test_objection_names_the_direction_of_the_mistake(mistake, named, unnamed):
     ],
 )
 def test_events_count_each_direction_and_give_the_delay_of_a_flag(after, change, reasons, names_cache):
-    warnings = options_edit({}, after).warnings(change)
+    deployed = options_edit({}, after)
+    reference = deployed.spec.keystone_ref.model_copy(update={"kind": "ExternalKeystone"})
+
+    warnings = replace(deployed, spec=deployed.spec.model_copy(update={"keystone_ref": reference})).warnings(change)
 
     assert list(warnings) == reasons
     assert all(message.startswith("some") for message in warnings.values())
     assert ("cache_time" in str(warnings)) is names_cache
+    assert "cache_time" not in str(deployed.warnings(change))
 
 
 @pytest.mark.parametrize(

@@ -198,7 +198,7 @@ class BackendState(ABC):
 
     @property
     def deletes_domain(self) -> bool:
-        return not self.adopts and self.served.spec.domain.deletion_policy == "Delete"
+        return self.served.spec.domain.is_deleted_with_backend
 
     @property
     def terminating(self) -> bool:

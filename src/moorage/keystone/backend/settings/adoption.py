@@ -25,7 +25,7 @@ def on_delete(backend: KeystoneIdentityBackend) -> OnDelete:
     if not spec.keystone_ref.is_external:
         return "Delete"
 
-    deletes_domain = spec.domain.mode == "Manage" and spec.domain.deletion_policy == "Delete"
+    deletes_domain = spec.domain.is_deleted_with_backend
     return spec.on_delete or ("Release" if backend.status.adoption and not deletes_domain else "Delete")
 
 

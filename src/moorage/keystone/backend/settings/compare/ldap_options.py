@@ -140,7 +140,8 @@ class OptionsEdit:
 
     def warnings(self, change: AccessChange) -> dict[str, str]:
         """Return the events for a change that rolls out, by reason."""
-        is_delayed = bool(change.losses) and self.changes_enabled_flag
+        keeps_cache = self.spec.keystone_ref.is_external  # new pods do not read what the old ones have cached
+        is_delayed = bool(change.losses) and self.changes_enabled_flag and keeps_cache
         losses = f"{change.losses}. {_CACHE_DELAY}" if is_delayed else change.losses
 
         messages = {ACCESS_REDUCED: losses, ACCESS_WIDENED: change.gains}
