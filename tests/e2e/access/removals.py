@@ -3,8 +3,10 @@
 from dataclasses import dataclass, field
 
 import pytest
+from tests.e2e.sign_on.cloud import PROJECT
 
 from .sites import output_of, people_in
+from .sources import declared_group
 
 
 @dataclass(frozen=True)
@@ -38,10 +40,25 @@ class Cause:
     name: str
     edits: dict[str, str] = field(default_factory=dict)
     secrets: dict[str, dict[str, str] | None] = field(default_factory=dict)
+    holds_rules: bool = True
+    """Whether newcomers must wait. If not, the edit's mapping rules are applied in full."""
+
+
+ROLE = Removal("role", {declared_group("auditors", "reader"): ""}, demoted=("auditor",))
+WITHOUT_CONTRACTORS = Removal(
+    "filter", {"(|(employeeType=staff)(employeeType=contractor))": "(employeeType=staff)"}, ("contractor",)
+)
+LOST_LINE = Cause("lost-line", {"      nameAttribute: uid\n": ""})
+
+
+def mistyped_project(group, role):
+    """Return the cause that moves a group's role to a project that does not exist."""
+    entry = declared_group(group, role)
+    return Cause("mistyped-project", {entry: entry.replace(PROJECT, f"{PROJECT}s")}, holds_rules=False)
 
 
 def together(*removals):
-    """Join removals into one edit, for a site whose rollouts are too slow to try each alone."""
+    """Join removals into one edit, which saves rollouts. Each has its own people, so each is still judged."""
     return Removal(
         "+".join(removal.name for removal in removals),
         {old: new for removal in removals for old, new in removal.edits.items()},
@@ -72,7 +89,10 @@ def check_pair(site, removal, cause, *, must_wait=False):
     try:
         held = site.run_apply("new")
         output = output_of(held)
-        assert site.access() == (site.working if must_wait else remainder), output
+        access = site.access()
+        if not cause.holds_rules:
+            access = {(person, item) for person, item in access if person not in removal.newcomers}
+        assert access == (site.working if must_wait else remainder), output
         assert held.returncode == 1, output
         if must_wait:
             assert "access remains" in output.splitlines()[-1], output

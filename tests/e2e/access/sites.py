@@ -2,16 +2,21 @@
 
 import json
 import os
+import shutil
 import socket
 from configparser import ConfigParser
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from string import Template
 
 import requests
 import yaml
 from tests.cli.runner import run_moorage
 from tests.e2e.example import QUICK
+from tests.e2e.federation.existing import DIRECTORY, NATIVE
+from tests.e2e.federation.federated_keystone import DASHBOARD
+from tests.e2e.one_machine.cached_keystone import Memcached
 from tests.e2e.sign_on.cloud import PROJECT, sign_on_cloud
+from tests.real.certificates import Authority
 from tests.real.existing_cloud import ADMIN_PROJECT, CLOUD, existing_cloud
 from tests.real.process import poll
 
@@ -33,6 +38,8 @@ def people_in(access):
 
 class Site:
     """The folder `old` has the working manifests, and `new` the edited ones."""
+
+    memcached_port = None
 
     def __init__(self, folder, cloud):
         self.folder = folder
@@ -70,14 +77,18 @@ class Site:
         """Wait for whatever may still change after a command."""
 
     def flush_cache(self):
-        """Keystone has no cache by default."""
+        """Empty Keystone's cache, in which a user or role would hide the effect of an edit for minutes."""
+        if self.memcached_port:
+            with socket.create_connection(("127.0.0.1", self.memcached_port)) as memcached:
+                memcached.sendall(b"flush_all\r\n")
+                assert memcached.recv(16) == b"OK\r\n"
 
     def write(self, name, manifest, secrets=None):
         """`secrets` maps names to changed data, or to None for a Secret that is deleted."""
         variables = self.source.variables | {"keystone": self.reference, "keystone_typo": "{name: typo}"}
         folder = self.folder / name
         folder.mkdir(exist_ok=True)
-        (folder / "backend.yaml").write_text(Template(manifest).substitute(variables))
+        (folder / "backend.yaml").write_text(self.adapted(Template(manifest).substitute(variables)))
 
         changes = secrets or {}
         self.deleted_secrets[name] = [secret for secret, data in changes.items() if data is None]
@@ -88,11 +99,24 @@ class Site:
         ]
         (folder / "others.yaml").write_text(yaml.safe_dump_all([*resources, *self.others()]))
 
+    def adapted(self, manifest):
+        return manifest
+
     def others(self):
         return []
 
     def run(self, arguments):
         return run_moorage(arguments.split(), self.folder, env=os.environ | self.variables)
+
+    def request(self, method, path, headers=None, **body):
+        return requests.request(
+            method, self.url + path, json=body or None, headers=headers, verify=self.ca_file, timeout=60
+        )
+
+    def authenticate(self, method, credential, project=""):
+        scope = {"scope": {"project": {"name": project, "domain": {"id": "default"}}}} if project else {}
+        auth = {"identity": {"methods": [method], method: credential}, **scope}
+        return self.request("POST", "/auth/tokens", auth=auth)
 
     def access(self):
         """Log everybody in. Return pairs of a person and something that they have: an account or a role."""
@@ -126,8 +150,23 @@ class Operator(Site):
     def url(self):
         return f"{self.cloud.base}/v3"
 
+    @property
+    def base(self):
+        return self.cloud.base
+
+    @property
+    def authority(self):
+        return self.cloud.authority
+
+    @property
+    def ca_file(self):
+        return str(self.folder / "ca.crt")
+
     def admin_token(self):
         return self.cloud.admin_token()
+
+    def sp_metadata(self):
+        return self.run("keystone saml-metadata -n openstack").stdout
 
     def configure(self, sections):
         """Restart Keystone with these sections of keystone.conf, instead of those of an earlier call."""
@@ -136,9 +175,6 @@ class Operator(Site):
             spec["extraConfig"] = {name: usual.get(name, {}) | sections.get(name, {}) for name in usual | sections}
         self.cloud.apply()
         self.settle()
-
-    def authenticate(self, method, credential, project=""):
-        return self.cloud.authenticate(method, credential, project)
 
     def run_apply(self, name, timeout="5m"):
         for secret in self.deleted_secrets[name]:
@@ -160,15 +196,33 @@ class Operator(Site):
         return [is_ready(pod) for pod in pods if controller_of(pod).kind == "ReplicaSet"] == [True]
 
 
+class CachedOperator(Operator):
+    @classmethod
+    @contextmanager
+    def open(cls, folder):
+        with ExitStack() as stack, super().open(folder) as site:
+            server = Memcached(folder, stack)
+            site.memcached_port = server.port
+            with site.cloud.editing("keystone.yaml") as spec:
+                spec["cache"] = {"servers": [server.address]}
+            site.cloud.apply()
+            yield site
+
+
 class State30(Site):
     reference = "{name: cloud, kind: ExternalKeystone}"
     target = "--state state.json"
     release = 30
+    options = f"--os-cloud {CLOUD} --state state.json --yes"
+
+    @classmethod
+    def serve_cloud(cls, folder):
+        return existing_cloud(folder, release=cls.release, domain_configurations_from_database=True)
 
     @classmethod
     @contextmanager
     def open(cls, folder):
-        with existing_cloud(folder / "cloud", release=cls.release, domain_configurations_from_database=True) as cloud:
+        with cls.serve_cloud(folder / "cloud") as cloud:
             cloud.admin("POST", "/projects", {"project": {"name": PROJECT, "domain_id": "default"}})
             yield cls(folder, cloud)
 
@@ -179,6 +233,14 @@ class State30(Site):
     @property
     def url(self):
         return self.cloud.url
+
+    @property
+    def ca_file(self):
+        return str(self.cloud.trusted_cas)
+
+    @property
+    def memcached_port(self):
+        return self.cloud.memcached_port
 
     def admin_token(self):
         return self.cloud.login("admin", self.cloud.password, scope=ADMIN_PROJECT).token
@@ -195,12 +257,6 @@ class State30(Site):
         (self.cloud.etc / "ldap-ca.pem").write_text(source.secrets.get("ca", {}).get("ca.crt", ""))
         super().attach(source)
 
-    def flush_cache(self):
-        """A cached user or role would hide the effect of an edit for minutes."""
-        with socket.create_connection(("127.0.0.1", self.cloud.memcached_port)) as memcached:
-            memcached.sendall(b"flush_all\r\n")
-            assert memcached.recv(16) == b"OK\r\n"
-
     def others(self):
         spec = {
             "authURL": self.cloud.url,
@@ -211,17 +267,60 @@ class State30(Site):
         keystone = _resource("keystone.openstack.c5c3.io/v1alpha1", "ExternalKeystone", "cloud", spec=spec)
         return [keystone]
 
-    def authenticate(self, method, credential, project=""):
-        scope = {"scope": {"project": {"name": project, "domain": {"id": "default"}}}} if project else {}
-        auth = {"identity": {"methods": [method], method: credential}, **scope}
-        return requests.post(f"{self.cloud.url}/auth/tokens", json={"auth": auth}, timeout=60)
-
     def run_apply(self, name, timeout=None):
-        return self.run(f"apply -f {name} --os-cloud {CLOUD} --state state.json --yes")
+        return self.run(f"apply -f {name} {self.options}")
 
     def delete(self, name):
-        return self.run(f"delete -f {name} --os-cloud {CLOUD} --state state.json --yes")
+        return self.run(f"delete -f {name} {self.options}")
 
 
 class State25(State30):
+    release = 25
+
+
+class StateWithApache30(State30):
+    """Like a pipeline, it installs the files of `--out` after each apply, and then applies again."""
+
+    options = f"{State30.options} --out files --allow-private-networks 127.0.0.0/24"
+
+    def __init__(self, folder, cloud):
+        super().__init__(folder, cloud)
+        self.authority = cloud.authority
+        self.base = cloud.origin + cloud.prefix
+        self.installed = {}
+
+        (cloud.settings / "methods.conf").write_text("[auth]\nmethods = password,token,openid,mapped\n")
+        (cloud.settings / "dashboard.conf").write_text(f"[federation]\ntrusted_dashboard = {DASHBOARD}\n")
+        (cloud.settings / "moorage.conf").symlink_to(DIRECTORY / "keystone.conf")
+        (cloud.includes / "00-lua.conf").write_text("LoadModule lua_module /usr/lib/apache2/modules/mod_lua.so\n")
+        (cloud.includes / "moorage.conf").write_text(f"Include {DIRECTORY}/apache.conf\n")
+
+    @classmethod
+    def serve_cloud(cls, folder):
+        return existing_cloud(folder, release=cls.release, authority=Authority())
+
+    def sp_metadata(self):
+        return (self.folder / "files/federation/saml-sp-metadata.xml").read_text()
+
+    def adapted(self, manifest):
+        for header, variable in NATIVE.items():
+            manifest = manifest.replace(header, variable)
+        return manifest
+
+    def run_apply(self, name, timeout=None):
+        done = super().run_apply(name)
+
+        written = self.folder / "files/federation"
+        files = {file: file.read_bytes() for file in written.rglob("*") if file.is_file()}
+        if files == self.installed:
+            return done
+
+        shutil.rmtree(self.cloud.etc / DIRECTORY.name, ignore_errors=True)
+        shutil.copytree(written, self.cloud.etc / DIRECTORY.name)
+        self.cloud.restart()
+        self.installed = files
+        return super().run_apply(name)
+
+
+class StateWithApache25(StateWithApache30):
     release = 25

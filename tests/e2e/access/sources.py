@@ -1,13 +1,11 @@
-"""Working backends, with their servers and people. In a manifest, `$variable` stands for an address or a reference."""
+"""Working LDAP backends, with servers and people. In a manifest, `$variable` stands for an address or a reference."""
 
-import asyncio
 from contextlib import contextmanager
 
 from tests.e2e.sign_on.cloud import PROJECT
 from tests.real import corporate
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 from tests.real.ports import free_port
-from tests.real.providers.oidc_provider import SECRET, oidc_provider
 from tests.real.samba import samba
 
 
@@ -20,7 +18,7 @@ def declared_group(group, role):
 """
 
 
-def _manifest(name, settings, **roles):
+def backend_manifest(name, settings, **roles):
     groups = "".join(declared_group(group, role) for group, role in roles.items())
     return f"""\
 apiVersion: keystone.openstack.c5c3.io/v1alpha1
@@ -88,7 +86,7 @@ class OpenLDAP(Directory):
             _group("auditors", "auditor"),
         ]
     )
-    manifest = _manifest(
+    manifest = backend_manifest(
         "corp",
         f"""\
   type: LDAP
@@ -126,7 +124,7 @@ class OpenLDAP(Directory):
 
 class Samba(Directory):
     roles = {"plain": "member", "branch": "member", "nested": "", "ungrouped": "", "visitor": None, "disabled": None}
-    manifest = _manifest(
+    manifest = backend_manifest(
         "corp",
         """\
   type: LDAP
@@ -184,59 +182,3 @@ class NestedSamba(Samba):
 
     roles = Samba.roles | {"nested": "member"}
     manifest = Samba.manifest.replace("  extraOptions:\n", '  extraOptions:\n    group_ad_nesting: "true"\n')
-
-
-class OIDC:
-    name = "acme"
-    roles = {"developer": "member", "guest": "", "blocked": None}
-    manifest = _manifest(
-        "acme",
-        """\
-  type: OIDC
-  oidc:
-    issuer: $issuer
-    clientID: keystone
-    clientSecretRef: {name: client}
-    caBundleSecretRef: {name: ca}
-    scopes:
-      - openid
-      - profile
-      - groups
-  mappings:
-    - remote:
-        - type: HTTP_OIDC_SUB
-        - type: HTTP_OIDC_PREFERRED_USERNAME
-        - type: HTTP_OIDC_GROUPS
-          notAnyOf: [blocked]
-      local:
-        - user:
-            id: "{0}"
-            name: "{1}"
-    - remote:
-        - type: HTTP_OIDC_GROUPS
-          anyOneOf: [developer]
-      local:
-        - group:
-            name: developers
-            domain: {name: acme}
-""",
-        developers="member",
-    )
-
-    def __init__(self, site, provider):
-        self.cloud = site.cloud
-        self.provider = provider
-        self.variables = {"issuer": provider.issuer, "issuer_typo": f"{provider.issuer}/typo"}
-        self.secrets = {"client": {"clientSecret": SECRET}, "ca": {"ca.crt": self.cloud.authority.pem.decode()}}
-
-    @classmethod
-    @contextmanager
-    def serve(cls, site):
-        with oidc_provider(site.folder / "provider", site.cloud.authority, site.cloud.redirect_uri) as provider:
-            for person in cls.roles:
-                provider.people.put(f"id-of-{person}", {"preferred_username": person, "groups": [person]})
-            yield cls(site, provider)
-
-    def log_in(self, person):
-        link = self.cloud.websso(self.name)
-        return asyncio.run(self.provider.sign_in(self.cloud.new_browser(), link, f"id-of-{person}")).token

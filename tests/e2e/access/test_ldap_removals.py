@@ -2,14 +2,13 @@
 
 import pytest
 
-from .removals import Cause, Removal, Removals, edited, together
+from .removals import LOST_LINE, ROLE, WITHOUT_CONTRACTORS, Cause, Removal, Removals, edited, mistyped_project, together
 from .sites import Operator, State25, State30
 from .sources import CORP, OpenLDAP, Samba, declared_group
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 SCOPE = "    query_scope: sub\n"
-ROLE = Removal("role", {declared_group("auditors", "reader"): ""}, demoted=("auditor",))
 
 URL = Cause("mistyped-url", {"$url": "$url_typo"})
 PASSWORD = Cause("wrong-password", secrets={"bind": {"password": "mistyped"}})
@@ -30,17 +29,15 @@ class WideOpenLDAP(OpenLDAP):
     roles = OpenLDAP.roles | {"partner": "member", "left": "member"}
     manifest = edited(OpenLDAP.manifest, {f"treeDN: ou=people,{CORP}": f"treeDN: {CORP}", flag: ""})
 
-    filter = Removal(
-        "filter", {"(|(employeeType=staff)(employeeType=contractor))": "(employeeType=staff)"}, ("contractor",)
-    )
     swap = Removal("swap", {"=contractor": "=guest"}, ("contractor",), newcomers=("guest",))
     tree = Removal("tree", {f"treeDN: {CORP}": f"treeDN: ou=people,{CORP}"}, ("partner",))
     disabled = Removal("flag", {SCOPE: SCOPE + flag}, ("left",), undo_is_held=True)
 
     causes = (
-        Cause("lost-line", {"      nameAttribute: uid\n": ""}),
+        LOST_LINE,
         Cause("new-ids", {"idAttribute: uid": "idAttribute: cn"}),
         Cause("hidden-group", {"(cn=developers)": "(cn=developerss)"}),
+        mistyped_project("developers", "member"),
         *CONNECTION_CAUSES,
     )
 
@@ -63,6 +60,7 @@ class WideSamba(Samba):
         Cause("lost-line", {"      nameAttribute: sAMAccountName\n": ""}),
         Cause("new-ids", {"idAttribute: sAMAccountName": "idAttribute: cn"}),
         Cause("hidden-group", {"objectClass: group\n": "objectClass: group\n      filter: (!(cn=cloud))\n"}),
+        mistyped_project("cloud", "member"),
         *CONNECTION_CAUSES,
     )
 
@@ -75,7 +73,7 @@ class TestOperatorWithOpenLDAP(Removals):
 
 class TestState30WithOpenLDAP(Removals):
     site_class, source_class = State30, WideOpenLDAP
-    removals = (WideOpenLDAP.filter, WideOpenLDAP.swap, WideOpenLDAP.tree, WideOpenLDAP.disabled, ROLE)
+    removals = (WITHOUT_CONTRACTORS, WideOpenLDAP.swap, WideOpenLDAP.tree, WideOpenLDAP.disabled, ROLE)
     causes = WideOpenLDAP.causes
     must_wait = WITHOUT_THE_RUNNING_PASSWORD
 

@@ -4,11 +4,21 @@ import json
 
 import pytest
 
+from .providers import OIDC
+from .removals import LOST_LINE, WITHOUT_CONTRACTORS, check_pair
 from .sites import Operator, State25, State30, output_of, people_in
 from .slips import slips
-from .sources import OIDC, NestedSamba, OpenLDAP, Samba
+from .sources import NestedSamba, OpenLDAP, Samba
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+RESTRICTIONS = {
+    "ldap.users.filter": "more users may get access",
+    "extraOptions.user_enabled_attribute": "disabled users may get access",
+    "mappings.remote.notAnyOf": "gives its access to more users",
+    "mappings.remote.anyOneOf": "gives its access to more users",
+}
+"""The lines that keep somebody out, and how a warning names the gain if one is lost."""
 
 
 def pytest_generate_tests(metafunc):
@@ -42,6 +52,9 @@ class Slips:
             record_property("result", "refused")
             return
 
+        if slip.kind == "omitted" and slip.path in RESTRICTIONS:  # with `domainConfig: Files`, nothing else warns
+            assert any(RESTRICTIONS[slip.path] in warning for warning in warnings), warnings
+
         try:
             # A wait outlasts a missing project, which may still be created. Roles need no rollout.
             applied = site.apply("new", timeout="30s" if slip.path.startswith("groups") else "5m")
@@ -58,7 +71,14 @@ class Slips:
         assert warnings - usual_findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
         record_property("result", "warned")
 
-        if slip.path.startswith(("ldap", "extraOptions")) and (losers := people_in(site.working - access)):
+        if not slip.path.startswith(("ldap", "extraOptions")):
+            return
+
+        if gainers := people_in(access) - people_in(site.working):
+            assert slip.kind == "value", f"a lost line has let {gainers} in\n{output}"
+            assert f"AccessWidened: {len(gainers)} of " in output
+
+        if losers := people_in(site.working - access):
             assert slip.kind == "value", f"a lost line has cost {losers} their access\n{output}"
             assert slip.path != "ldap.groups.filter", f"a declared group is no longer found\n{output}"
             assert f"AccessReduced: {len(losers)} of " in output
@@ -66,7 +86,16 @@ class Slips:
 
 class TestOperatorWithOpenLDAP(Slips):
     site_class, source_class = Operator, OpenLDAP
-    in_ci = (("ldap.users.nameAttribute", "omitted"), ("ldap.groups.filter", "value"), ("ldap.users.filter", "value"))
+    in_ci = (
+        ("ldap.users.nameAttribute", "omitted"),
+        ("ldap.users.filter", "omitted"),
+        ("ldap.users.filter", "value"),
+        ("ldap.groups.filter", "value"),
+        ("extraOptions.user_enabled_attribute", "omitted"),
+    )
+
+    def test_filter_does_not_wait_for_a_lost_line(self, site):
+        check_pair(site, WITHOUT_CONTRACTORS, LOST_LINE)
 
 
 class TestOperatorWithSamba(Slips):

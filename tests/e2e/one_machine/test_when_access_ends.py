@@ -28,15 +28,20 @@ WORKS_AFTERWARDS = {"Ends": False, "Expires": True, "Survives": True}
 BY_GROUP = "Remove the user from the group that has the role"
 
 
-def documented():
-    """Whether each credential still works, by change and credential."""
+def cells_of(heading):
+    """Return the cells of the tables whose first column has this heading, by change and credential."""
     cells = {}
     for block in PAGE.read_text().split("\n\n"):
-        if block.startswith("| Change |"):
+        if block.startswith(f"| {heading} |"):
             head, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in block.splitlines())
             for change, *values in rows:
-                cells |= {(change, name): WORKS_AFTERWARDS[text] for name, text in zip(head[1:], values, strict=True)}
+                cells |= {(change, name): text for name, text in zip(head[1:], values, strict=True)}
     return cells
+
+
+def documented():
+    """Whether each credential still works, by change and credential."""
+    return {cell: WORKS_AFTERWARDS[text] for cell, text in cells_of("Change").items()}
 
 
 class Site:

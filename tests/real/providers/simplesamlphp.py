@@ -34,6 +34,10 @@ class SimpleSaml:
     def metadata_url(self):
         return f"{self.base}/saml2/idp/metadata.php"
 
+    @property
+    def is_registered(self):
+        return (self.folder / "sp.xml").exists()
+
     def register(self, sp_metadata):
         (self.folder / "sp.xml").write_text(sp_metadata)
 
