@@ -37,6 +37,8 @@ class State:
     findings: tuple[JsonObject, ...] = ()
     remaining_access: str = ""
     """Says that a held edit's removal of access is not in effect. Commands print it last."""
+    applied_removals: str = ""
+    """Says that the removals are in effect, although the rest of the edit is held."""
 
     @property
     def succeeds(self) -> bool:
@@ -46,7 +48,8 @@ class State:
     def advice(self, options: str = "") -> list[str]:
         """Return the next steps for a held change. `options` tell a command where the resource is."""
         command = f"moorage force-rollout {self.kind} {self.name} {options or f'-n {self.namespace}'}"
-        return self.held.advice(f"run `{command}`") if self.held else []
+        steps = self.held.advice(f"run `{command}`") if self.held else []
+        return [self.applied_removals, *steps] if self.applied_removals else steps
 
     def to_wire(self) -> JsonObject:
         return {
@@ -124,21 +127,22 @@ def state_of(obj: JsonObject) -> State:
         health_of(obj),
         held,
         tuple(status.get("findings") or ()),
-        _remaining_access(obj) if held and obj["kind"] == "KeystoneIdentityBackend" else "",
+        *(_removals(obj) if held and obj["kind"] == "KeystoneIdentityBackend" else ("", "")),
     )
 
 
-def _remaining_access(obj: JsonObject) -> str:
-    """The models are slow to import, so only a held backend loads them."""
+def _removals(obj: JsonObject) -> tuple[str, str]:
+    """Describe a held backend's waiting and applied removals. Only this loads the models, which are slow to import."""
     from pydantic import ValidationError
 
-    from moorage.keystone.backend.rollout.remaining_access import remaining_access
+    from moorage.keystone.backend.rollout.remaining_access import applied_removals, remaining_access
     from moorage.keystone.types.backend import KIND
 
     try:
-        return remaining_access(KIND.parse(obj))
+        backend = KIND.parse(obj)
     except ValidationError:  # stored under another schema
-        return ""
+        return "", ""
+    return remaining_access(backend), applied_removals(backend)
 
 
 def with_rollout_condition(deployment: JsonObject) -> JsonObject:

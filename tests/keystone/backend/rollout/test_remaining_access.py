@@ -6,7 +6,7 @@ from tests.keystone.plan import clouds
 from moorage.apiserver.patch import merge_patch
 from moorage.app.status import state_of
 from moorage.keystone.backend.rollout.identity_gate import record
-from moorage.keystone.backend.rollout.remaining_access import remaining_access, waiting_removals
+from moorage.keystone.backend.rollout.remaining_access import applied_removals, remaining_access, waiting_removals
 from moorage.keystone.types.backend import KIND
 
 PEOPLE = f"ou=people,{clouds.SUFFIX}"
@@ -128,3 +128,26 @@ def test_line_names_the_fields_and_the_way_out(backend, words):
 @pytest.mark.parametrize("edit", [{}, {"type": "Unknown"}, {"ldap": None}])
 def test_status_without_a_readable_removal_has_no_line(edit):
     assert "remainingAccess" not in state_of(held(DIRECTORY, edit)).to_wire()
+
+
+TYPO = {"ldap": {"url": "ldap://127.0.0.1:2"}}
+REPLACED = {"replacedSearch": {"digest": "earlier", "until": "2000-01-01T00:00:00Z"}}
+
+
+def after_a_removal(edit):
+    return merge_patch(held(DIRECTORY, edit), {"status": {"accepted": REPLACED}})
+
+
+def test_advice_starts_with_the_fields_that_still_wait():
+    backend = after_a_removal(TYPO | {"extraOptions": {"page_size": "5"}, "groups": []})
+
+    assert state_of(backend).advice()[0].endswith("in effect: spec.ldap.url, spec.extraOptions")
+
+
+@pytest.mark.parametrize(
+    "backend",
+    [held(DIRECTORY, TYPO), after_a_removal({}), after_a_removal(merge_patch(TYPO, users(filter=NARROWER))), DIRECTORY],
+    ids=["same search", "held Secret", "waiting removal", "new backend"],
+)
+def test_nothing_else_is_called_applied(backend):
+    assert applied_removals(KIND.parse(backend)) == ""

@@ -13,6 +13,8 @@ STAFF = {"group": {"id": "staff"}}
     ("option", "old", "new", "expected"),
     [
         ("user_filter", "(a=1)", None, {WIDENS}),
+        ("user_filter", "(a=1)", "(objectClass=*)", {WIDENS}),
+        ("user_filter", "(objectClass=*)", "(a=1)", {CUTS}),
         ("user_filter", "(a=1)", "(&(a=1)(!(b=2)))", {CUTS}),
         ("user_filter", "(a=1)", "(|(&(a=1))(b=2))", {WIDENS, CUTS}),
         ("user_filter", "(a=1)(b=2)", "(&(b=2)(a=1))", set()),

@@ -1,4 +1,4 @@
-"""Find the removals of access that a held edit states, and that are not in effect."""
+"""Report which of a held edit's removals of access are not in effect."""
 
 from __future__ import annotations
 
@@ -42,6 +42,20 @@ def remaining_access(backend: KeystoneIdentityBackend) -> str:
         fix = f"revert the edit's other changes, or run `{offboard}`"
 
     return f"{backend.key}: access remains, because the removal in {fields} waits. To end it now, {fix}"
+
+
+def applied_removals(backend: KeystoneIdentityBackend) -> str:
+    """Return a line that shows that no removal waits, so that nobody forces a mistake to get a removal through.
+
+    It is empty unless a directory's search has changed, because only then can a part of the edit have been rolled out.
+    """
+    accepted = accepted_backend(backend)
+    record = backend.status.accepted
+    if accepted is None or record is None or record.replaced_search is None or waiting_removals(backend):
+        return ""
+
+    fields = [path for path in changed_fields(accepted, backend) if path.startswith(("spec.ldap", "spec.extraOptions"))]
+    return f"Of the LDAP settings, only these wait, and all others are in effect: {', '.join(fields)}" if fields else ""
 
 
 def waiting_removals(backend: KeystoneIdentityBackend) -> list[str]:
