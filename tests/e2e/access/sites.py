@@ -7,6 +7,7 @@ import socket
 from configparser import ConfigParser
 from contextlib import ExitStack, contextmanager
 from string import Template
+from uuid import uuid4
 
 import requests
 import yaml
@@ -117,6 +118,17 @@ class Site:
         scope = {"scope": {"project": {"name": project, "domain": {"id": "default"}}}} if project else {}
         auth = {"identity": {"methods": [method], method: credential}, **scope}
         return self.request("POST", "/auth/tokens", auth=auth)
+
+    def create_credential(self, token):
+        """Return a new application credential of the token's user, or None if they have no role on the project."""
+        scoped = self.authenticate("token", {"id": token}, PROJECT)
+        if not scoped.ok:
+            return None
+
+        path = f"/users/{scoped.json()['token']['user']['id']}/application_credentials"
+        headers = {"X-Auth-Token": scoped.headers["X-Subject-Token"]}
+        created = self.request("POST", path, headers, application_credential={"name": uuid4().hex}).json()
+        return {field: created["application_credential"][field] for field in ("id", "secret")}
 
     def access(self):
         """Log everybody in. Return pairs of a person and something that they have: an account or a role."""

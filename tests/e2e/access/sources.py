@@ -165,16 +165,17 @@ class Samba(Directory):
             yield source
 
     def log_in(self, person):
-        """Samba itself refuses a disabled user's password, so that user shows a token from before."""
+        """Samba itself refuses a disabled user's password, so that user's application credential decides."""
         if person != "disabled":
             return super().log_in(person)
 
         self.directory.enable(person)
         token = super().log_in(person)
+        credential = token and self.site.create_credential(token)
         self.directory.disable(person)
 
         self.site.flush_cache()
-        return token and self.site.authenticate("token", {"id": token}).headers.get("X-Subject-Token")
+        return token if credential and self.site.authenticate("application_credential", credential).ok else None
 
 
 class NestedSamba(Samba):

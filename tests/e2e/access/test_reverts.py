@@ -3,7 +3,7 @@
 import pytest
 
 from .removals import edited
-from .sites import Operator, State25, State30, output_of, people_in
+from .sites import Operator, State30, output_of, people_in
 from .sources import OpenLDAP
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
@@ -38,7 +38,3 @@ class TestOperator(Reverts):
 
 class TestState30(Reverts):
     site_class = State30
-
-
-class TestState25(Reverts):
-    site_class = State25

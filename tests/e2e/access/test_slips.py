@@ -22,6 +22,9 @@ RESTRICTIONS = {
 
 
 def pytest_generate_tests(metafunc):
+    if "slip" not in metafunc.fixturenames:
+        return
+
     cases = []
     for slip in slips(metafunc.cls.source_class.manifest):
         is_in_ci = (slip.path, slip.kind) in metafunc.cls.in_ci

@@ -1,7 +1,5 @@
 """Each cell of the table for directories in "When access ends", by a real request to a Keystone with a cache."""
 
-from uuid import uuid4
-
 import pytest
 from ldap3 import MODIFY_REPLACE
 from tests.e2e.one_machine.test_when_access_ends import cells_of
@@ -12,6 +10,7 @@ from tests.real.process import poll
 
 from .removals import edited
 from .sites import CachedOperator, State25, State30, output_of
+from .sources import Samba
 from .test_ldap_removals import WideOpenLDAP
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
@@ -47,22 +46,14 @@ class Holder:
             path = f"/projects/{project}/users/{user}/roles/{role['id']}"
             site.request("PUT", path, {"X-Auth-Token": admin}).raise_for_status()
 
-        created = self._create(f"/users/{user}/application_credentials", application_credential={"name": uuid4().hex})
-        self.credential = {field: created[field] for field in ("id", "secret")}
+        self.credential = site.create_credential(self.token)
 
         trustee = site.authenticate("token", {"id": admin}).json()["token"]["user"]["id"]
         trust = {"trustor_user_id": user, "trustee_user_id": trustee, "project_id": project}
-        self.trust = self._create(
-            "/OS-TRUST/trusts", trust=trust | {"impersonation": True, "roles": [{"name": "reader"}]}
-        )
+        trust |= {"impersonation": True, "roles": [{"name": "reader"}]}
+        self.trust = site.request("POST", "/OS-TRUST/trusts", {"X-Auth-Token": self.token}, trust=trust).json()["trust"]
 
         assert self.working() == CREDENTIALS
-
-    def _create(self, path, **body):
-        response = self.site.request("POST", path, {"X-Auth-Token": self.token}, **body)
-        assert response.status_code == 201, response.text
-        [created] = response.json().values()
-        return created
 
     def working(self):
         site = self.site
@@ -171,3 +162,16 @@ class TestState25(Rows):
     # This release reads an attribute that is TRUE or FALSE as text, so Moorage holds the option back.
     test_disabled_flag = None
     test_cache_time_bounds_the_delay = None
+
+
+class TestState25WithSamba:
+    site_class, source_class = State25, Samba
+
+    def test_token_of_a_disabled_user_lasts_until_it_expires(self, site):
+        holder = Holder(site, "plain")
+
+        site.source.directory.disable("plain")
+        site.cloud.restart()  # it would reuse the connection on which the user has logged in
+        site.flush_cache()
+
+        assert holder.working() == {"Token"}

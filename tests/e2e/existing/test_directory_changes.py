@@ -27,7 +27,7 @@ def directory(tmp_path):
 def site(cloud, directory, tmp_path):
     """Each test has its own state and domain."""
     site = State30(tmp_path, cloud.cloud)
-    site.source = OpenLDAP(site, directory.url, CORP_READER, CORP_PASSWORD)
+    site.source = OpenLDAP(site, directory, directory.url, CORP_READER, CORP_PASSWORD)
     site.source.name = tmp_path.name.replace("_", "-")
     return site
 

@@ -144,10 +144,15 @@ def test_advice_starts_with_the_fields_that_still_wait():
     assert state_of(backend).advice()[0].endswith("in effect: spec.ldap.url, spec.extraOptions")
 
 
-@pytest.mark.parametrize(
-    "backend",
-    [held(DIRECTORY, TYPO), after_a_removal({}), after_a_removal(merge_patch(TYPO, users(filter=NARROWER))), DIRECTORY],
-    ids=["same search", "held Secret", "waiting removal", "new backend"],
-)
-def test_nothing_else_is_called_applied(backend):
-    assert applied_removals(KIND.parse(backend)) == ""
+NOT_APPLIED = {
+    "new backend": DIRECTORY,
+    "same search": held(DIRECTORY, TYPO),
+    "held Secret": after_a_removal({}),
+    "waiting removal": after_a_removal(merge_patch(TYPO, users(filter=NARROWER))),
+    "other schema": merge_patch(after_a_removal(TYPO), {"status": {"accepted": {"settings": {"ldap": 1}}}}),
+}
+
+
+@pytest.mark.parametrize("name", NOT_APPLIED)
+def test_nothing_else_is_called_applied(name):
+    assert applied_removals(KIND.parse(NOT_APPLIED[name])) == ""

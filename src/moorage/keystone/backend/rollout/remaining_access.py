@@ -49,9 +49,12 @@ def applied_removals(backend: KeystoneIdentityBackend) -> str:
 
     It is empty unless a directory's search has changed, because only then can a part of the edit have been rolled out.
     """
-    accepted = accepted_backend(backend)
     record = backend.status.accepted
-    if accepted is None or record is None or record.replaced_search is None or waiting_removals(backend):
+    if record is None or record.replaced_search is None:
+        return ""
+
+    accepted = accepted_backend(backend)
+    if accepted is None or waiting_removals(backend):
         return ""
 
     fields = [path for path in changed_fields(accepted, backend) if path.startswith(("spec.ldap", "spec.extraOptions"))]

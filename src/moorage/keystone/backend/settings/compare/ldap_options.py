@@ -29,7 +29,8 @@ ACCESS_WIDENED: Final = "AccessWidened"
 ACCESS_EVENTS: Final = (ACCESS_REDUCED, ACCESS_WIDENED)
 """The reasons of the events that count the users who lose or gain access through an edit."""
 _CACHE_DELAY: Final = (
-    "Keystone's cache can admit disabled users until [identity] cache_time has passed (10 minutes by default)"
+    "Keystone's cache can admit disabled users until [identity] cache_time has passed (10 minutes by default)."
+    " Releases before 27.0.1, and 28.0.0, also accept their tokens until those expire"
 )
 _SEARCH_PREFIXES: Final = ("user_", "group_", "suffix", "query_scope", "alias_dereferencing")
 """These options say which entries Keystone finds. All others say how it connects."""
