@@ -155,6 +155,14 @@ async def test_unrelated_missing_group_with_the_same_role_delays_no_removal(env)
     assert await env.reason("RolesReady") == "GroupNotFound"
 
 
+async def test_misspelt_group_with_another_role_delays_no_removal(env):
+    await declare(env, group("staff", "member"), group("ops", "member"))
+
+    await declare(env, group("staff", "member"), group("opss", "reader"))
+
+    assert granted(env) == {STAFF}
+
+
 @pytest.mark.parametrize(("typo", "name"), [("group", "staf"), ("role", "membre"), ("project", "absent")])
 async def test_hold_names_the_misspelt_word_first(env, typo, name):
     await declare(env, MISSPELT[typo])
