@@ -28,6 +28,7 @@ class FakeCinder(FakeKeystone):
         self.is_admin = True
         self.capabilities = {"a": {}}
         """Further capabilities, by backend."""
+        self.encryption = {}
         self.images = {}
         self.backups = []
         """As a patched backup service lists them."""
@@ -65,6 +66,7 @@ class FakeCinder(FakeKeystone):
             "/os-services": {"services": self.services},
             "/scheduler-stats/get_pools": {"pools": pools},
             "/types": {"volume_types": [TYPE]},
+            f"/types/{TYPE['id']}/encryption": self.encryption,
             "/types/default": {"volume_type": TYPE},
             "/backups": {"backups": [{"id": item["cinder_id"]} for item in self.backups[:1]]},
             "/messages": {"messages": []},

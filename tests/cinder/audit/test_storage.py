@@ -309,6 +309,7 @@ def add_backups(fake, *entries):
         (backup("c", missing=""), "", "not-affected"),
         (backup("c", "creating"), "", "not-affected"),
         (backup("c", missing="its image is gone"), "backup-data-missing", "affected"),
+        (backup("c", missing="", missing_metadata="backups/backup.c.meta"), "backup-metadata-missing", "affected"),
         (backup("c", "error"), "backup-error", "affected"),
         (backup(None, path="backups/image"), "backup-data-unknown", "affected"),
         (backup("c", unchecked="another target"), "", "not-checked"),

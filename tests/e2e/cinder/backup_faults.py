@@ -7,6 +7,7 @@ import contextlib
 import datetime
 import inspect
 import os
+import select
 import subprocess
 import sys
 import threading
@@ -26,10 +27,13 @@ from os_brick.initiator import linuxrbd
 from oslo_config.cfg import CONF
 
 from cinder import context, exception, objects, rpc
+from cinder.db import api as db
 
 MIB = 2**20
 CEPH_CONF = "/etc/ceph/ceph.conf"
 EXPORT = Path("/tmp/export")
+QCOW2 = b"QFI\xfb" + bytes(20) + (1024 * MIB).to_bytes(8) + b"rest"
+OWNER = {"project_id": "project", "user_id": "user"}
 RULES = []
 
 
@@ -57,17 +61,35 @@ def without_patches(driver):
     return type(driver.__name__, (driver,), {**originals, "__module__": driver.__module__})
 
 
+def new_type():
+    return db.volume_type_create(ADMIN, {"name": str(uuid.uuid4())})["id"]
+
+
+def encrypted(type_id):
+    return {"volume_type_id": type_id, "encryption_key_id": str(uuid.uuid4())}
+
+
 def new_record(**fields):
-    [default_type] = objects.VolumeTypeList.get_all(ADMIN)
-    volume = objects.Volume(
-        ADMIN, size=1, volume_type_id=default_type.id, user_id="user", project_id="project", **fields
-    )
+    default_type = db.volume_type_get_by_name(ADMIN, "__DEFAULT__")
+    defaults = {"size": 1, "volume_type_id": default_type["id"], **OWNER}
+    volume = objects.Volume(ADMIN, **defaults | fields)
     volume.create()
     return volume
 
 
-def new_volume(data=b"", size=8 * MIB):
-    volume = new_record()
+def new_file(data, **fields):
+    """Create a volume on NFS. Its driver records the format raw even for an encrypted one."""
+    volume = new_record(**{"provider_location": "localhost:/a", "admin_metadata": {"format": "raw"}} | fields)
+    file_of(volume).write_bytes(data.ljust(MIB, b"\0"))
+    return volume
+
+
+def file_of(volume):
+    return Path("/tmp", volume.name) if volume.provider_location else None
+
+
+def new_volume(data=b"", size=8 * MIB, **fields):
+    volume = new_record(**fields)
     rbd.RBD().create(VOLUMES, volume.name, size)
     write(volume, data)
     return volume
@@ -79,11 +101,18 @@ def write(volume, data, offset=0):
 
 
 def read(volume, offset=0):
+    if file := file_of(volume):
+        with file.open("rb") as opened:
+            return opened.read(8 * MIB).rstrip(b"\0")
+
     with rbd.Image(VOLUMES, volume.name) as image:
         return image.read(offset, 8 * MIB).rstrip(b"\0")
 
 
 def connected(volume):
+    if file := file_of(volume):
+        return file.open("r+b")
+
     metadata = linuxrbd.RBDImageMetadata(rbd.Image(VOLUMES, volume.name), "volumes", "cinder", CEPH_CONF)
     return contextlib.closing(linuxrbd.RBDVolumeIOWrapper(metadata))
 
@@ -91,7 +120,8 @@ def connected(volume):
 def back_up(driver, volume, *, of_snapshot=False, **fields):
     """Keep the record as the backup manager does."""
     service = f"{type(driver).__module__}.{type(driver).__name__}"
-    fields |= {"project_id": "project", "user_id": "user", "snapshot_id": str(uuid.uuid4()) if of_snapshot else None}
+    fields |= OWNER | {"snapshot_id": str(uuid.uuid4()) if of_snapshot else None}
+    fields = {"encryption_key_id": volume.encryption_key_id and str(uuid.uuid4())} | fields
     backup = objects.Backup(ADMIN, volume_id=volume.id, size=1, status="creating", service=service, **fields)
     backup.create()
 
@@ -359,6 +389,283 @@ def damaged_chain_overwrites_nothing():
     return (restored(nfs(), incremental, volume), read(volume)) == (None, b"2")
 
 
+def is_refused(driver, backup, volume):
+    """Whether the restore fails, and leaves the volume unchanged."""
+    before = read(volume)
+    return (restored(driver, backup, volume), read(volume)) == (None, before)
+
+
+def on_both_targets(check):
+    return all(check(target) for target in (ceph, nfs))
+
+
+@rule
+def restore_into_another_type_overwrites_nothing():
+    def check(target):
+        type_id = new_type()
+        backup = back_up(target(), new_volume(b"LUKS1", **encrypted(type_id)))
+        others = (new_volume(b"plain"), new_volume(b"LUKS2", **encrypted(new_type())))
+
+        same_type = new_volume(b"LUKS3", **encrypted(type_id))
+        is_safe = all(is_refused(target(), backup, volume) for volume in others)
+        return is_safe and restored(target(), backup, same_type) == b"LUKS1"
+
+    return on_both_targets(check)
+
+
+@rule
+def restore_does_not_drop_the_encryption():
+    def check(target):
+        backup = back_up(target(), new_volume(b"plain"))
+        return is_refused(target(), backup, new_volume(b"LUKS", **encrypted(new_type())))
+
+    return on_both_targets(check)
+
+
+@rule
+def qcow2_backup_needs_a_qcow2_volume_of_its_size():
+    def check(target):
+        type_id = new_type()
+        of_file = back_up(target(), new_file(QCOW2 + b"1", **encrypted(type_id)))
+        of_image = back_up(target(), new_volume(b"LUKS", **encrypted(type_id)))
+        of_plain_file = back_up(target(), new_file(QCOW2, admin_metadata={"format": "qcow2"}))
+        mismatches = [
+            (of_file, new_volume(b"LUKS", **encrypted(type_id))),
+            (of_file, new_file(QCOW2, size=2, **encrypted(type_id))),
+            (of_image, new_file(QCOW2, **encrypted(type_id))),
+            (of_plain_file, new_volume(b"plain")),
+        ]
+
+        is_safe = all(is_refused(target(), *pair) for pair in mismatches)
+        return is_safe and restored(target(), of_file, new_file(QCOW2, **encrypted(type_id))) == QCOW2 + b"1"
+
+    return on_both_targets(check)
+
+
+@rule
+def header_that_a_guest_wrote_is_only_data():
+    def check(target):
+        of_file, of_image = (back_up(target(), create(QCOW2)) for create in (new_file, new_volume))
+        return restored(target(), of_file) == restored(target(), of_image, new_file(b"plain")) == QCOW2
+
+    return on_both_targets(check)
+
+
+@rule
+def encrypted_backup_needs_its_metadata():
+    type_id = new_type()
+    plain, secret = (back_up(ceph(), new_volume(b"data", **fields)) for fields in ({}, encrypted(type_id)))
+    for backup in (plain, secret):
+        BACKUPS.remove_object(f"backup.{backup.id}.meta")
+
+    return is_refused(ceph(), secret, new_volume(b"LUKS", **encrypted(type_id))) and restored(ceph(), plain) == b"data"
+
+
+@rule
+def chain_of_two_encrypted_types_restores():
+    volume = new_volume(b"LUKS", **encrypted(new_type()))
+    full = back_up(nfs(), volume)
+
+    volume.volume_type_id = new_type()
+    volume.save()
+    write(volume, b"moved", 4 * MIB)
+    incremental = back_up(nfs(), volume, parent_id=full.id)
+
+    return restored(nfs(), incremental, new_volume(**encrypted(volume.volume_type_id))) == read(volume)
+
+
+@rule
+def owner_sees_why_a_restore_was_refused():
+    from cinder.message import message_field
+
+    volume = new_volume(**encrypted(new_type()))
+    restored(ceph(), back_up(ceph(), new_volume()), volume)
+
+    messages = db.message_get_all(ADMIN, {"resource_uuid": volume.id})
+    return any("cannot encrypt" in message_field.translate_detail(item["detail_id"]) for item in messages)
+
+
+def backup_manager():
+    """Return the real manager, which connects volumes without a volume service."""
+    from cinder.backup.manager import BackupManager
+    from cinder.volume import volume_utils
+
+    volume_utils.brick_get_connector_properties = lambda *_, **__: {}
+    manager = BackupManager()
+    manager.service = lambda _: ceph()
+    manager.driver_name = "cinder.backup.drivers.ceph.CephBackupDriver"
+    manager.is_initialized = True
+    manager._process_number = 1
+    manager.volume_rpcapi = mock.Mock()
+    manager._attach_device = lambda _context, volume, *_: {"device": {"path": connected(volume).thing}}
+    manager._detach_device = lambda _context, attached, *_, **__: attached["device"]["path"].close()
+    return manager
+
+
+def start_restore(manager, backup, volume):
+    """Record the request as the API does, and send it in a thread. Return an event for its end."""
+    backup.update({"status": "restoring", "restore_volume_id": volume.id, "host": manager.host})
+    backup.save()
+
+    finished = threading.Event()
+
+    def restore():
+        with contextlib.suppress(exception.InvalidVolume):
+            manager.restore_backup(ADMIN, backup, volume.id, False)
+        finished.set()
+
+    threading.Thread(target=restore, daemon=True).start()
+    return finished
+
+
+def status_of(volume):
+    return objects.Volume.get_by_id(ADMIN, volume.id).status
+
+
+@rule
+def interrupted_restores_fail_their_new_volumes():
+    backup = back_up(ceph(), new_volume())
+    first, last, unrelated = (new_volume(status="creating") for _ in range(3))
+
+    killed = backup_manager()
+    started = threading.Semaphore(0)
+    killed._run_restore = lambda *_: started.release() or threading.Event().wait()
+    for volume in (first, last):
+        start_restore(killed, backup, volume)
+        assert started.acquire(timeout=60)
+
+    backup_manager()._cleanup_incomplete_backup_operations(ADMIN)
+    return [*map(status_of, (first, last, unrelated))] == ["error_restoring", "error_restoring", "creating"]
+
+
+@rule
+def simultaneous_backups_free_their_volume():
+    manager = backup_manager()
+    service = manager.driver_name
+    statuses = []
+
+    for status, attach_status in (("available", "detached"), ("in-use", "attached")):
+        volume = new_volume(status="backing-up", previous_status=status, attach_status=attach_status)
+        device = mock.Mock(device_obj=volume, is_snapshot=False)
+        for _ in range(2):
+            backup = objects.Backup(ADMIN, volume_id=volume.id, size=1, status="creating", service=service, **OWNER)
+            backup.create()
+            manager.continue_backup(ADMIN, objects.Backup.get_by_id(ADMIN, backup.id), device)
+        statuses.append(status_of(volume))
+
+    return statuses == ["available", "in-use"]
+
+
+@rule
+def simultaneous_restores_do_not_mix():
+    first, second = (back_up(ceph(), new_volume(data)) for data in (b"1", b"2"))
+    volume = new_volume(b"in use", 1024 * MIB, status="restoring-backup")
+    manager = backup_manager()
+    run_restore = manager._run_restore
+    overtaking = []
+
+    def let_second_overtake(*args):
+        manager._run_restore = run_restore
+        overtaking.append(start_restore(manager, second, volume))
+        overtaking[0].wait(15)  # it ends in time only if it does not wait for its turn
+        run_restore(*args)
+
+    manager._run_restore = let_second_overtake
+    assert start_restore(manager, first, volume).wait(120)
+    assert overtaking[0].wait(60)
+    return (status_of(volume), read(volume)) == ("error_restoring", b"1")
+
+
+@contextlib.contextmanager
+def filled(pool):
+    """Lower the pool's quota until Ceph refuses writes. A timer in another process restores it, if this one hangs."""
+    set_quota = [sys.executable, "/mnt/set_quota.py", CEPH_CONF, pool]
+    subprocess.run([*set_quota, "1"], check=True)
+
+    with subprocess.Popen([*set_quota, "0", "--after-input"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as timer:
+        yield lambda: not select.select([timer.stdout], [], [], 0)[0]
+        timer.communicate()
+
+
+@rule
+def full_pool_refuses_backups_and_allows_deletions():
+    volume = new_volume(b"data")
+    kept = back_up(ceph(), volume, container="full")
+    incremental = back_up(ceph(), volume, container="full", parent_id=kept.id)
+    single = back_up(ceph(), volume, container="full", of_snapshot=True)
+
+    with filled("full") as is_still_full:
+        content = restored(ceph(), kept)
+        for backup in (incremental, single):
+            delete(ceph(), backup)
+        refused = back_up(ceph(), volume, container="full")
+        delete(ceph(), refused)
+
+        is_in_time = is_still_full()
+
+    with cluster.open_ioctx("full") as pool:
+        images = [name for name in rbd.RBD().list(pool) if volume.id in name]
+    return is_in_time and content == b"data" and "pool is full" in refused.fail_reason and len(images) == 1
+
+
+@rule
+def waiting_for_a_pool_stops_no_other_request():
+    """A restore opens its volume as a hypervisor's library does, and the driver opens a backup's image."""
+    name = str(uuid.uuid4())
+    with cluster.open_ioctx("full") as pool:
+        rbd.RBD().create(pool, name, MIB)
+
+        openers = [
+            lambda: linuxrbd.RBDVolume(linuxrbd.RBDClient("cinder", "full", conffile=CEPH_CONF), name).close(),
+            lambda: ceph().rbd.Image(pool, name).close(),
+        ]
+        threads = [threading.Thread(target=opener) for opener in openers]
+
+        with filled("full") as is_still_full:
+            for thread in threads:
+                thread.start()
+            content = restored(ceph(), back_up(ceph(), new_volume(b"data")))
+            went_on = is_still_full() and all(thread.is_alive() for thread in threads)
+
+        for thread in threads:
+            thread.join()
+    return went_on and content == b"data"
+
+
+@rule
+def backup_in_another_pool_is_not_called_gone():
+    volume = new_volume(b"data")
+    elsewhere = back_up(ceph(), volume, container="volumes")
+    return "another pool" in back_up(ceph(), volume, parent_id=elsewhere.id).fail_reason
+
+
+@rule
+def listing_names_lost_pools_and_metadata():
+    renamed, lost, bare = (back_up(ceph(), new_volume()) for _ in range(3))
+    lost.service_metadata = '{"base": "removed"}'
+    for backup in (renamed, lost):
+        backup.container = "former"
+        backup.save()
+    BACKUPS.remove_object(f"backup.{bare.id}.meta")
+
+    facts = listing(ceph())
+    return (
+        "its data is in pool backups" in facts[renamed.id]["missing"]
+        and "does not exist" in facts[lost.id]["missing"]
+        and (facts[bare.id]["missing"], facts[bare.id]["missing_metadata"]) == ("", f"backups/backup.{bare.id}.meta")
+    )
+
+
+@rule
+def listing_names_the_format_of_encrypted_volumes():
+    fields = encrypted(new_type())
+    volumes = [new_volume(b"LUKS", **fields), new_volume(QCOW2, **fields), new_volume(QCOW2)]
+
+    entries = rbd_driver().get_manageable_volumes(volumes, None, 1000, 0, ["reference"], ["asc"])
+    formats = {entry["cinder_id"]: (entry["extra_info"] or {}).get("format") for entry in entries}
+    return [formats[volume.id] for volume in volumes] == ["luks", "qcow2", None]
+
+
 @rule
 def listing_names_lost_and_unknown_data_on_ceph():
     lost, later = replaced_backup()
@@ -403,10 +710,10 @@ def volume_keeps_only_snapshots_of_existing_backups():
 
 @rule
 def restore_keeps_the_end_of_an_encrypted_volume():
-    volume = new_volume(size=1026 * MIB)
+    fields = encrypted(new_type())
+    volume = new_volume(size=1026 * MIB, **fields)
     write(volume, b"end", 1025 * MIB)
-    backup = back_up(ceph(), volume, encryption_key_id=str(uuid.uuid4()))
-    return restored(ceph(), backup, new_volume(), 1025 * MIB) == b"end"
+    return restored(ceph(), back_up(ceph(), volume), new_volume(**fields), 1025 * MIB) == b"end"
 
 
 @rule

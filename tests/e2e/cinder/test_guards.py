@@ -36,7 +36,22 @@ CONTROLS = {
         "administrator_cannot_delete_a_parent",
     ],
     "backup-containers": ["backup_stays_in_the_export", "backup_in_another_pool_restores"],
-    "checked-restores": ["lost_backup_does_not_restore_other_data", "damaged_chain_overwrites_nothing"],
+    "checked-restores": [
+        "lost_backup_does_not_restore_other_data",
+        "damaged_chain_overwrites_nothing",
+        "restore_into_another_type_overwrites_nothing",
+        "restore_does_not_drop_the_encryption",
+        "qcow2_backup_needs_a_qcow2_volume_of_its_size",
+        "encrypted_backup_needs_its_metadata",
+        "chain_of_two_encrypted_types_restores",
+        "owner_sees_why_a_restore_was_refused",
+    ],
+    "finish-backups": [
+        "interrupted_restores_fail_their_new_volumes",
+        "simultaneous_backups_free_their_volume",
+        "simultaneous_restores_do_not_mix",
+    ],
+    "stalled-pools": ["full_pool_refuses_backups_and_allows_deletions", "waiting_for_a_pool_stops_no_other_request"],
     "create-once": ["repeated_request_keeps_the_volume"],
     "finish-deletions": ["interrupted_deletion_of_a_volume_finishes", "deletion_fails_during_an_nfs_outage"],
     "free-backup-snapshots": ["volume_keeps_only_snapshots_of_existing_backups"],
@@ -60,8 +75,11 @@ def ceph_conf(pair, tmp_path_factory):
     with pair.server(tmp_path_factory.mktemp("ceph")) as cluster:
         cluster.create_pool("volumes")
         cluster.create_pool("backups")
+        cluster.create_pool("full")
         cluster.run("ceph", "config", "set", "osd", "osd_client_watch_timeout", "10")  # of a killed client
-        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {cluster.create_user('cinder', 'volumes', 'backups')}\n"
+        key = cluster.create_user("cinder", "volumes", "backups", "full")
+        owner = cluster.run("ceph", "auth", "get-or-create-key", "client.owner", "mon", "allow *", "osd", "allow *")
+        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {key}\n[client.owner]\nkey = {owner.strip()}\n"
 
 
 @pytest.fixture(scope="module")
@@ -75,7 +93,7 @@ def outcomes(release, pair, ceph_conf, tmp_path_factory):
     folder = tmp_path_factory.mktemp("cinder")
     (folder / "ceph").mkdir()
     (folder / "ceph" / "ceph.conf").write_text(ceph_conf)
-    for name in ("in_image.py", "interrupt_removal.py"):
+    for name in ("in_image.py", "interrupt_removal.py", "set_quota.py"):
         shutil.copy(HERE / name, folder)
 
     if release in OLDER:

@@ -41,12 +41,23 @@ def backup_faults(target: Target) -> Iterator[Finding]:
     for backup in target.backups:
         if backup.missing:
             advice = (
-                "Do not restore it. Check that the target is still the same pool or export. If it is, have the owner"
-                f" create a full backup of volume {backup.volume_id}, and then delete this one. Delete a chain of"
-                " incremental backups from its newest to its oldest"
+                "Do not restore it. If its pool or export was renamed or moved, put the data back under the old name."
+                f" Otherwise have the owner create a full backup of volume {backup.volume_id}, and then delete this"
+                " one. Delete a chain of incremental backups from its newest to its oldest"
             )
             message = f"it is {backup.status}, but {backup.missing}"
             yield findings.BACKUP_DATA_MISSING.found(backup.label, message, Repair(advice))
+
+        elif backup.missing_metadata:
+            advice = (
+                "If its image was copied from another pool, also copy that object, with `rados get` and `rados put`."
+                f" Otherwise have the owner create a full backup of volume {backup.volume_id}"
+            )
+            message = (
+                f"object {backup.missing_metadata} is gone, so a restored volume is not bootable and has no metadata."
+                " An encrypted backup also needs that object to find its key"
+            )
+            yield findings.BACKUP_METADATA_MISSING.found(backup.label, message, Repair(advice))
 
         elif backup.status.startswith("error"):
             advice = "`openstack volume backup show` gives the cause. Unless its owner needs it, delete the backup"
@@ -86,7 +97,7 @@ def _target(entries: list[JsonObject]) -> Target:
         facts = entry["extra_info"]
         if id := entry["cinder_id"]:
             backup = Backup(id, facts["name"], facts["status"], facts["volume"], facts["created"], facts.get("missing"))
-            backups.append(backup)
+            backups.append(backup._replace(missing_metadata=facts.get("missing_metadata", "")))
         else:
             unknown.append(facts["path"])
 

@@ -15,6 +15,8 @@ class Backup(NamedTuple):
     """A UTC time, in a form that sorts as text."""
     missing: str | None
     """What the target lacks. Empty if it has all the data, and None if that was not checked."""
+    missing_metadata: str = ""
+    """The pool and the name of the RADOS object with the volume's record, if that is gone."""
 
     @property
     def has_data(self) -> bool:

@@ -15,6 +15,10 @@ IMAGE_LARGER = KINDS.dangerous(
 )
 IMAGE_SMALLER = KINDS.dangerous("image-smaller", "An image is smaller than the database says")
 BACKUP_DATA_MISSING = KINDS.dangerous("backup-data-missing", "A backup is `available`, but its target lacks its data")
+VOLUME_NOT_ENCRYPTED = KINDS.dangerous("volume-not-encrypted", "A volume of an encrypted type holds plain data")
+IMAGE_WRONG_FORMAT = KINDS.dangerous(
+    "image-wrong-format", "An encrypted volume has the format of another kind of backend, so no hypervisor opens it"
+)
 
 SCHEDULER_DOWN = KINDS.broken("scheduler-down", "No scheduler is up")
 SERVICE_DOWN = KINDS.broken("service-down", "A volume or backup service is down, and no other does its work")
@@ -45,6 +49,9 @@ VOLUME_STUCK = KINDS.broken(
     "volume-stuck", "Another kind of operation is older than `--stuck-after`, or than its service's process"
 )
 VOLUME_ERROR = KINDS.broken("volume-error", "A volume on a backend is in `error` or an `error_*` state")
+BACKUP_METADATA_MISSING = KINDS.broken(
+    "backup-metadata-missing", "A backup on Ceph has its data, but not the record of its volume"
+)
 
 SERVICE_DISABLED = KINDS.verify("service-disabled", "A service is up and disabled")
 SERVICE_FROZEN = KINDS.verify("service-frozen", "A backend is frozen")

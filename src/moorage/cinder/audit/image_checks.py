@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from moorage.openstack.audit.findings import Finding, Gap
+from moorage.openstack.audit.findings import Finding, Gap, Repair
 
 from . import findings
 from .facts import Presence, facts_of
@@ -47,13 +47,27 @@ def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
             f"volume {volume.id}", message, repairs.find_image(snapshot, facts), volume.backend
         )
 
+    is_plain = _lacks_encryption(snapshot, volume) and facts.presence is not Presence.CHANGING
+    if is_plain:
+        message = "its type is encrypted, but it has no key, so its data is stored as plain text"
+        advice = "Have its owner copy the data to a new volume of this type inside a server, and then delete this one"
+        yield findings.VOLUME_NOT_ENCRYPTED.found(volume.label, message, Repair(advice), volume.backend)
+
     image = facts.image
     if image is None or facts.presence is not Presence.PRESENT:
         return
 
+    if image.has_foreign_format:
+        message = f"it has the format {image.format}, which this backend does not serve, so no server can attach it"
+        advice = (
+            f"The data is whole. Back up volume {volume.id}, and restore that backup into a volume of the same type on"
+            f" {'an NFS' if image.store.is_ceph else 'a Ceph'} backend"
+        )
+        yield findings.IMAGE_WRONG_FORMAT.found(image.label, message, Repair(advice), volume.backend)
+
     size = f"{image.bytes} bytes" if image.bytes and image.bytes % GIB else f"{image.gib} GiB"
     sizes = f"it has {size}, and the database gives volume {volume.id} {volume.size} GiB"
-    if _is_larger(image, volume):
+    if _is_larger(image, volume, has_header=volume.is_encrypted or is_plain):
         yield findings.IMAGE_LARGER.found(
             image.label, sizes, repairs.record_size(snapshot, volume, image), volume.backend
         )
@@ -87,12 +101,17 @@ def _is_busy(storage: Storage, volume: Volume) -> bool:
     return volume.id in storage.changed or not _is_idle(volume)
 
 
-def _is_larger(image: Image, volume: Volume) -> bool:
+def _lacks_encryption(snapshot: Snapshot, volume: Volume) -> bool:
+    storage = snapshot.storage
+    return storage is not None and volume.type_id in storage.encrypted_types and not volume.is_encrypted
+
+
+def _is_larger(image: Image, volume: Volume, *, has_header: bool) -> bool:
     if not image.store.is_ceph:
         return False
     if image.bytes is None:
-        return image.gib > volume.size + (1 if volume.is_encrypted else 0)
-    return image.bytes > volume.size * GIB + (MAX_HEADER if volume.is_encrypted else 0)
+        return image.gib > volume.size + (1 if has_header else 0)
+    return image.bytes > volume.size * GIB + (MAX_HEADER if has_header else 0)
 
 
 def _unused(snapshot: Snapshot, storage: Storage, image: Image) -> Iterator[Finding]:

@@ -46,6 +46,8 @@ class Image(NamedTuple):
     snapshots: int | None = None
     trash_id: str = ""
     """Set once Ceph has begun to remove it."""
+    format: str = ""
+    """For an encrypted volume, qcow2 or luks. Empty if it is unknown."""
 
     @property
     def is_deleted(self) -> bool:
@@ -63,6 +65,11 @@ class Image(NamedTuple):
     @property
     def label(self) -> str:
         return f"image {self.name} on {self.store.backends[0]}"
+
+    @property
+    def has_foreign_format(self) -> bool:
+        """Ceph serves an encrypted volume as LUKS, and NFS as qcow2."""
+        return self.format == ("qcow2" if self.store.is_ceph else "luks")
 
     def is_smaller_than(self, volume: Volume) -> bool:
         """A file is not judged, because a qcow2 file grows with its data."""
@@ -83,6 +90,8 @@ class Storage:
     images: Sequence[Image]
     half_removed: Sequence[Image] = ()
     """These cannot be opened, so they count as no volume's image or copy."""
+    encrypted_types: Collection[str] = ()
+    """Of the types that have a volume without a key, the IDs of those that promise encryption."""
 
     def is_image_of(self, image: Image, volume: Volume) -> bool:
         has_name = image.is_exact and not image.is_deleted and image.id == volume.image_id

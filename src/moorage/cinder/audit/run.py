@@ -82,5 +82,7 @@ def _result(findings: Sequence[Finding], gaps: Sequence[Gap], clean: str) -> tup
     if findings:
         return Result.AFFECTED, f"see {', '.join(dict.fromkeys(finding.id for finding in findings))}"
     if gaps:
-        return Result.NOT_CHECKED, f"could not read the {', '.join(gap.object for gap in gaps)}"
+        is_by_design = all(gap.id == "outside-api" for gap in gaps)
+        parts = ", ".join(gap.object for gap in gaps)
+        return Result.NOT_CHECKED, f"did not compare the {parts}" if is_by_design else f"could not read the {parts}"
     return Result.NOT_AFFECTED, clean

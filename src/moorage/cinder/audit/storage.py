@@ -52,7 +52,17 @@ def read_storage(collector: Collector) -> None:
             unsupported={backend_of(pool.name) for pool in snapshot.pools or () if not _is_listable(pool)},
             images=[image for image in images if not image.trash_id],
             half_removed=[image for image in images if image.trash_id],
+            encrypted_types=_encrypted_types(collector, records.values()),
         )
+
+
+def _encrypted_types(collector: Collector, volumes: Iterable[Volume]) -> set[str]:
+    found = set()
+    with collector.reading("encryption of the types"):
+        for id in sorted({volume.type_id for volume in volumes if volume.type_id and not volume.is_encrypted}):
+            if collector.api.get(f"/types/{id}/encryption"):
+                found.add(id)
+    return found
 
 
 def _listable_stores(snapshot: Snapshot) -> list[Store]:
@@ -70,9 +80,11 @@ def _listable_stores(snapshot: Snapshot) -> list[Store]:
         elif _is_listable(pool):
             stores.append(Store((backend,), pool.is_ceph))
 
-        if not pool.is_ceph:
-            reason = "only missing files are found" if _is_listable(pool) else "only Ceph RBD can be compared"
-            snapshot.gaps.append(Gap("unsupported", f"storage of {pool.name}", reason))
+        if not _is_listable(pool):
+            snapshot.gaps.append(Gap("unsupported", f"storage of {pool.name}", "only Ceph RBD can be compared"))
+        elif not pool.is_ceph:
+            reason = "on NFS, only missing files and wrong formats are found"
+            snapshot.gaps.append(Gap("outside-api", f"sizes and unused files of {pool.name}", reason))
 
     for (fsid, name), backends in sharing.items():
         # A backend shows how it names images only if it has volumes.
@@ -139,6 +151,8 @@ def _image(store: Store, name: str, entry: JsonObject, template: str) -> Image:
     image = Image(store, name, int(entry["size"]), id, is_exact)
 
     extra = entry.get("extra_info")
+    if isinstance(extra, Mapping):
+        image = image._replace(format=extra.get("format", ""))
     if isinstance(extra, Mapping) and "trash_id" in extra:
         return image._replace(trash_id=extra["trash_id"])
     if isinstance(extra, Mapping) and "watchers" in extra:

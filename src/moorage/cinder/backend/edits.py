@@ -16,6 +16,10 @@ _ZONE: Final = "backend_availability_zone"
 _STRANDED: Final = (
     "existing {0} do not move, so Cinder can no longer use them, and deleting them leaves their data behind"
 )
+_IN_OLD_POOL: Final = (
+    "existing backups stay in the old pool, so keep that pool and the Ceph user's access to it;"
+    " the next backup of each volume must be a full one"
+)
 _FIX: Final = (
     "; attach the new storage as another backend and move the volumes, which needs the Cinder's spec.volume.migrateTo"
 )
@@ -55,7 +59,7 @@ def mounted_edits(files: Mapping[str, bytes], name: str, spec: CinderBackendSpec
 def pool_edits(path: str, old: CephPool, new: CephPool, what: str) -> Iterator[Edit]:
     effect = _stranding(what)
     if old.pool != new.pool:
-        yield Edit(f"{path}.pool", old.pool, new.pool, effect)
+        yield Edit(f"{path}.pool", old.pool, new.pool, _IN_OLD_POOL if what == "backups" else effect)
     if not _hosts(old.monitors) & _hosts(new.monitors):
         before = ", ".join(old.monitors)
         after = ", ".join(new.monitors)

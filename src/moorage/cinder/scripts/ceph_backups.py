@@ -20,14 +20,17 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
-    from .backup_refusals import refuse, refuse_restore
+    from .backup_refusals import Refusal, refuse, refuse_restore
     from .deletion_guards import can_open, finish_removal
     from .patching import Function, nonblocking
+    from .restore_checks import check_restore
 else:
-    from backup_refusals import refuse, refuse_restore
+    from backup_refusals import Refusal, refuse, refuse_restore
     from deletion_guards import can_open, finish_removal
     from patching import Function, nonblocking
+    from restore_checks import check_restore
 
+DRIVER_MODULE = "cinder.backup.drivers.ceph"
 FINISHED = ("available", "restoring")
 DAY = 86400
 LOG = logging.getLogger("cinder.moorage")
@@ -44,6 +47,11 @@ def shared_image(backup: Any) -> str:
 def recorded_image(backup: Any) -> str:
     """Cinder records the image once a backup of a Ceph volume has succeeded."""
     return json.loads(backup.service_metadata)["base"] if backup.service_metadata else ""
+
+
+def metadata_object(backup: Any) -> str:
+    """The RADOS object that has the volume's record. It is no part of any image, so `rbd` does not copy it."""
+    return f"backup.{backup.id}.meta"
 
 
 def was_sent_to_shared_image(backup: Any) -> bool:
@@ -88,6 +96,22 @@ class Pool:
             return f"image {shared} is gone"
         return f"image {shared} now has the data of a later backup" if self._was_replaced(backup) else ""
 
+    def has_metadata(self, backup: Any) -> bool:
+        return self._finished_at(backup) is not None
+
+    def volume_metadata(self, backup: Any) -> str | None:
+        stored: str | None = import_module(DRIVER_MODULE).VolumeMetadataBackup(self, backup.id).get()
+        return stored
+
+    def first_bytes(self, backup: Any, count: int) -> bytes:
+        name = recorded_image(backup) or own_image(backup)
+        if not can_open(self.ioctx, name):
+            name = shared_image(backup)
+
+        with self.open(name, read_only=True) as image:
+            image.set_snap(self._driver._get_backup_snap_name(image, name, backup.id))
+            return bytes(image.read(0, count))
+
     def images_to_delete_from(self, backup: Any) -> list[str]:
         if recorded := recorded_image(backup):
             return [recorded]
@@ -120,7 +144,7 @@ class Pool:
 
     def _finished_at(self, backup: Any) -> float | None:
         """The driver writes the volume's metadata after its data."""
-        return self._written_at(f"backup.{backup.id}.meta")
+        return self._written_at(metadata_object(backup))
 
     def _written_at(self, rados_object: str) -> float | None:
         try:
@@ -134,6 +158,22 @@ class Pool:
 def connected(driver: Any, pool: str | None) -> Iterator[Pool]:
     with import_module("cinder.volume.drivers.rbd").RADOSClient(driver, pool) as client:
         yield Pool(driver, client.ioctx)
+
+
+def missing_in_own_pool(driver: Any, backup: Any) -> str:
+    """Describe what the pool in a backup's record lacks, and say so if the target's pool has the data instead."""
+    try:
+        with connected(driver, backup.container) as pool:
+            missing = pool.missing_data(backup)
+    except driver.rados.ObjectNotFound:
+        missing = f"its pool {backup.container} does not exist"
+
+    target = import_module("oslo_config.cfg").CONF.backup_ceph_pool
+    if missing and backup.container != target:
+        with connected(driver, target) as pool:
+            if not pool.missing_data(backup):
+                return f"its record names pool {backup.container}, and its data is in pool {target}"
+    return missing
 
 
 def _backup_ids(driver: Any, image: Any) -> set[str]:
@@ -165,6 +205,8 @@ def delete_own_data(delete: Function, driver: Any, backup: Any, base_name: str |
                 delete(driver, backup, name)
             except driver.rbd.ImageNotFound:
                 finish_removal(pool.ioctx, name)
+                if can_open(pool.ioctx, name):  # Ceph also reports this error if it cannot use the pool's trash
+                    refuse(f"Ceph did not remove image {name}; check that its pool has space, and repeat the deletion")
 
 
 def back_up_in_turn(back_up: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> Any:
@@ -182,6 +224,9 @@ def start_from_parent(
             f"backup {backup.parent_id} cannot be continued, because it is of a snapshot or the volume has moved"
             " since; create a full backup"
         )
+
+    if backup.parent.container != backup.container:
+        refuse(f"backup {backup.parent_id} is in another pool, so it cannot be continued here; create a full backup")
 
     with connected(driver, backup.container) as pool:
         if not pool.has_snapshot_of(backup.parent, base_name):
@@ -219,11 +264,13 @@ def restore_from_own_pool(restore: Function, driver: Any, backup: Any, *args: An
     restore(driver, backup, *args, **kwargs)
 
 
-def restore_unless_missing(
-    restore: Function, driver: Any, backup: Any, volume_id: str, *args: Any, **kwargs: Any
+def restore_after_check(
+    restore: Function, driver: Any, backup: Any, volume_id: str, volume_file: Any, *args: Any, **kwargs: Any
 ) -> None:
-    with connected(driver, backup.container) as pool:
-        if missing := pool.missing_data(backup):
-            refuse_restore(missing, volume_id)
+    if missing := missing_in_own_pool(driver, backup):
+        refuse_restore(driver.context, volume_id, Refusal.DATA_MISSING, missing)
 
-    restore(driver, backup, volume_id, *args, **kwargs)
+    with connected(driver, backup.container) as pool:
+        check_restore(pool, driver, backup, volume_id, volume_file)
+
+    restore(driver, backup, volume_id, volume_file, *args, **kwargs)

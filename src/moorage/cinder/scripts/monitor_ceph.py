@@ -47,7 +47,7 @@ def check_writable(client: Any, options: argparse.Namespace) -> None:
 
     try:
         with client.open_ioctx(options.pool) as pool:
-            _write_probe(pool)
+            write_probe(pool)
     except rados.Error as error:
         raise _pool_fault(error.errno, client, options) from None
 
@@ -120,7 +120,7 @@ def _listening(monitors: str) -> Iterator[str]:
             yield f"{protocol}:{address}:{number}"
 
 
-def _write_probe(pool: Any) -> None:
+def write_probe(pool: Any) -> None:
     import rados
 
     pool.set_osdmap_full_try()  # otherwise librados holds a write back until the pool has space

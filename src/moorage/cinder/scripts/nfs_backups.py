@@ -12,11 +12,13 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
-    from .backup_refusals import refuse, refuse_restore
+    from .backup_refusals import Refusal, refuse, refuse_restore
     from .patching import Function, nonblocking
+    from .restore_checks import check_restore
 else:
-    from backup_refusals import refuse, refuse_restore
+    from backup_refusals import Refusal, refuse, refuse_restore
     from patching import Function, nonblocking
+    from restore_checks import check_restore
 
 DRIVER_MODULE = "cinder.backup.drivers.nfs"
 
@@ -53,6 +55,27 @@ class Export:
         self._whole.update(chain)
         return ""
 
+    def volume_metadata(self, backup: Any) -> str | None:
+        stored: str | None = self._driver._read_metadata(backup).get("volume_meta")
+        return stored
+
+    def first_bytes(self, backup: Any, count: int) -> bytes:
+        """Read the start of the volume from the latest backup of the chain that has it."""
+        while not (first := self._first_chunk(backup)):
+            [backup] = _backups(id=backup.parent_id)
+
+        name, chunk = first
+        with self._driver._get_object_reader(backup.container, name) as reader:
+            data = reader.read()
+
+        decompressor = self._driver._get_compressor(chunk["compression"])
+        return bytes((decompressor.decompress(data) if decompressor else data)[:count])
+
+    def _first_chunk(self, backup: Any) -> tuple[str, dict[str, Any]] | None:
+        """Return the name and the description of the file for offset 0. Every full backup has one."""
+        chunks = (chunk for item in self._driver._read_metadata(backup)["objects"] for chunk in item.items())
+        return next(((name, chunk) for name, chunk in chunks if chunk["offset"] == 0), None)
+
     def _missing_files(self, backup: Any) -> str:
         if not backup.service_metadata:
             return f"backup {backup.id} was never written"
@@ -74,13 +97,21 @@ def back_up_on_whole_parent(back_up: Function, driver: Any, backup: Any, *args: 
     return back_up(driver, backup, *args, **kwargs)
 
 
-def restore_unless_missing(
-    restore: Function, driver: Any, backup: Any, volume_id: str, *args: Any, **kwargs: Any
+def restore_after_check(
+    restore: Function, driver: Any, backup: Any, volume_id: str, volume_file: Any, *args: Any, **kwargs: Any
 ) -> None:
-    if missing := Export(driver).missing_data(backup):
-        refuse_restore(missing, volume_id)
+    export = Export(driver)
+    if missing := export.missing_data(backup):
+        refuse_restore(driver.context, volume_id, Refusal.DATA_MISSING, missing)
+    check_restore(export, driver, backup, volume_id, volume_file)
 
-    restore(driver, backup, volume_id, *args, **kwargs)
+    # The driver applies the metadata of each backup of the chain. It would fail halfway if an earlier one was taken
+    # from another encrypted type. Each request has its own driver.
+    put_metadata = driver.put_metadata
+    latest = export.volume_metadata(backup)
+    driver.put_metadata = lambda id, metadata: put_metadata(id, metadata) if metadata == latest else None
+
+    restore(driver, backup, volume_id, volume_file, *args, **kwargs)
 
 
 def stay_in_export(choose_folder: Function, driver: Any, backup: Any, container: str | None) -> Any:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING or __package__:
     from . import (
+        backup_refusals,
         broker_guards,
         ceph_backups,
         clone_guards,
@@ -20,13 +21,16 @@ if TYPE_CHECKING or __package__:
         deletion_guards,
         memory_guards,
         nfs_backups,
+        pool_guards,
         report_backups,
         report_facts,
+        request_guards,
         service_guards,
         size_guards,
     )
     from .patching import Change, Mismatch, add, uses, wrap
 else:
+    import backup_refusals
     import broker_guards
     import ceph_backups
     import clone_guards
@@ -34,8 +38,10 @@ else:
     import deletion_guards
     import memory_guards
     import nfs_backups
+    import pool_guards
     import report_backups
     import report_facts
+    import request_guards
     import service_guards
     import size_guards
     from patching import Change, Mismatch, add, uses, wrap
@@ -57,6 +63,7 @@ _SERVICE_API = "cinder.api.v3.services:ServiceController"
 
 _READS_CEPH_BACKUPS = uses(_RBD_CLIENT, f"{_CEPH_TARGET}.get_backup_snaps")
 _READS_NFS_BACKUPS = uses(f"{_NFS_TARGET}._read_metadata", f"{_NFS_TARGET}.get_container_entries")
+_SHOWS_REFUSALS = uses("cinder.message.message_field:Detail.ALL", "cinder.message.api:API.create")
 _OPENS_WITHOUT_TRUNCATING = add(
     "cinder.backup.manager:open", size_guards.open_without_truncating, called_by=f"{_BACKUP_MANAGER}._run_restore"
 )
@@ -160,18 +167,54 @@ PATCHES = (
     ),
     Patch(
         "checked-restores",
-        "Restoring a backup whose data is gone can overwrite the volume with another backup's data",
-        "Such a restore fails before it writes anything",
+        "A restore overwrites the volume even if the backup's data is gone, or has another encryption, type or format",
+        "Such a restore fails before it writes anything, and the volume's owner gets a message",
         {
+            "api": [_SHOWS_REFUSALS, backup_refusals.add_message_details],
             "backup": [
+                _SHOWS_REFUSALS,
+                backup_refusals.add_message_details,
+                uses(f"{_CEPH_TARGET}._get_backup_snap_name", f"{ceph_backups.DRIVER_MODULE}:VolumeMetadataBackup.get"),
+                uses(f"{_NFS_TARGET}._get_object_reader", f"{_NFS_TARGET}._get_compressor"),
                 _READS_CEPH_BACKUPS,
                 _READS_NFS_BACKUPS,
                 _OPENS_WITHOUT_TRUNCATING,  # Cinder opens the volume before the check
-                wrap(f"{_CEPH_TARGET}.restore", ceph_backups.restore_unless_missing),
-                wrap(f"{_NFS_TARGET}.restore", nfs_backups.restore_unless_missing),
+                wrap(f"{_CEPH_TARGET}.restore", ceph_backups.restore_after_check),
+                wrap(f"{_NFS_TARGET}.restore", nfs_backups.restore_after_check),
             ]
         },
         guards_data=True,
+    ),
+    Patch(
+        "finish-backups",
+        "An interrupted restore leaves a new volume `creating`, simultaneous backups leave their volume `backing-up`,"
+        " and simultaneous restores into one volume mix their data",
+        "The new volume fails, the backed-up volume gets its status back, and the second restore fails",
+        {
+            "backup": [
+                wrap(f"{_BACKUP_MANAGER}.create_backup", request_guards.back_up_and_release),
+                wrap(f"{_BACKUP_MANAGER}.continue_backup", request_guards.back_up_and_release),
+                wrap(f"{_BACKUP_MANAGER}.restore_backup", request_guards.restore_in_turn),
+                wrap(f"{_BACKUP_MANAGER}._cleanup_one_volume", request_guards.clean_up_new_volume),
+                wrap(f"{_BACKUP_MANAGER}._cleanup_incomplete_backup_operations", request_guards.clean_up_every_restore),
+            ]
+        },
+        guards_data=True,
+    ),
+    Patch(
+        "stalled-pools",
+        "One request that waits for a full or silent Ceph pool stops the whole backup service",
+        "Only that request waits. A backup to a full pool fails, and a deletion from it succeeds",
+        {
+            "backup": [
+                uses(_RBD_CLIENT, f"{_CEPH_TARGET}._connect_to_rados"),
+                pool_guards.in_native_threads(f"{ceph_backups.DRIVER_MODULE}:rbd.Image"),
+                pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rbd.Image"),
+                pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rados.Rados"),
+                wrap(f"{_CEPH_TARGET}.backup", pool_guards.back_up_unless_full),
+                wrap(f"{_CEPH_TARGET}.delete_backup", pool_guards.delete_even_if_full),
+            ]
+        },
     ),
     Patch(
         "create-once",

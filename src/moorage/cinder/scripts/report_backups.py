@@ -10,7 +10,7 @@ import json
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 from importlib import import_module
 from itertools import islice
 from typing import TYPE_CHECKING, Any
@@ -80,13 +80,14 @@ def _check(target: _CephTarget | _NfsTarget, backup: Any) -> dict[str, str]:
 
     try:
         missing = target.missing_data(backup)
+        lost_metadata = "" if missing else target.missing_metadata(backup)
     except target.errors as error:
         return {"unchecked": f"their pool or folder cannot be read ({type(error).__name__})"}
 
-    if missing:
+    if missing or lost_metadata:
         with backup.as_read_deleted():
             backup.refresh()  # its deletion may have begun meanwhile
-    return {"missing": missing} if backup.status in ceph_backups.FINISHED else {}
+    return {"missing": missing, "missing_metadata": lost_metadata} if backup.status in ceph_backups.FINISHED else {}
 
 
 def _entry(name: str, backup_id: str | None, facts: dict[str, str]) -> Entry:
@@ -110,9 +111,13 @@ class _CephTarget:
     def missing_data(self, backup: Any) -> str:
         if backup.container == self._name:
             return self._pool.missing_data(backup)
+        return ceph_backups.missing_in_own_pool(self._driver, backup)
 
-        with ceph_backups.connected(self._driver, backup.container) as pool:
-            return pool.missing_data(backup)
+    def missing_metadata(self, backup: Any) -> str:
+        """Return the path of the object that has the volume's record, if that is gone."""
+        is_in_target = backup.container == self._name
+        with nullcontext(self._pool) if is_in_target else ceph_backups.connected(self._driver, backup.container) as pool:
+            return "" if pool.has_metadata(backup) else f"{backup.container}/{ceph_backups.metadata_object(backup)}"
 
     def stored(self, _records: Sequence[Any]) -> dict[str, str]:
         """The name of each backup image, by its path."""
@@ -126,6 +131,9 @@ class _CephTarget:
 
 class _NfsTarget(nfs_backups.Export):
     errors = (OSError,)
+
+    def missing_metadata(self, _backup: Any) -> str:
+        return ""  # it is a part of the index
 
     def stored(self, records: Sequence[Any]) -> dict[str, str]:
         """The backup ID of each set of files, by their common prefix."""

@@ -13,15 +13,19 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING or __package__:
     from .deletion_guards import can_open
     from .patching import Function
+    from .size_guards import QCOW2_MAGIC
 else:
     from deletion_guards import can_open
     from patching import Function
+    from size_guards import QCOW2_MAGIC
 
 GIB = 2**30
 USER_NAMESPACE = 0
 """Of an RBD snapshot. The others belong to groups, mirrors and the trash."""
 STARTED_AT = "moorage_started_at"
 """A capability of each pool. An operation from before this time was interrupted."""
+_FORMATS = {QCOW2_MAGIC: "qcow2", b"LUKS": "luks"}
+_MAGIC_BYTES = 4
 
 
 def initialize_with_start(initialize: Function, manager: Any, *args: Any, **kwargs: Any) -> None:
@@ -37,6 +41,7 @@ def list_images(list_whole: Function, driver: Any, cinder_volumes: Any, *args: A
     rbd = import_module("cinder.volume.drivers.rbd")
     entries = list_whole(driver, cinder_volumes, None, sys.maxsize, 0, [], [])
     whole = {entry["reference"]["source-name"] for entry in entries}
+    encrypted = {volume.name for volume in cinder_volumes if volume.encryption_key_id}
 
     with rbd.RADOSClient(driver) as client:
         for item in driver.RBDProxy().list2(client.ioctx):
@@ -51,8 +56,16 @@ def list_images(list_whole: Function, driver: Any, cinder_volumes: Any, *args: A
             name = entry["reference"]["source-name"]
             with contextlib.suppress(driver.rbd.Error), rbd.RBDVolumeProxy(driver, name, **options) as image:
                 entry["extra_info"] = {key: str(value) for key, value in _facts_of(image).items()}
+                if name in encrypted:
+                    image.set_snap(None)
+                    entry["extra_info"]["format"] = _format_of(image.read(0, _MAGIC_BYTES))
 
     return page
+
+
+def _format_of(first_bytes: bytes) -> str:
+    """Name the format of an encrypted volume. A guest can choose the first bytes of any other."""
+    return _FORMATS.get(first_bytes, "")
 
 
 def _facts_of(image: Any) -> dict[str, int]:
@@ -77,15 +90,24 @@ def list_files(driver: Any, volumes: Any, *paging: Any) -> Any:
         raise import_module("cinder.exception").NfsNoSharesMounted
 
     ids = {volume.name: volume.id for volume in volumes}
+    encrypted = {volume.name for volume in volumes if volume.encryption_key_id}
     entries = []
     for share in driver._mounted_shares:
         for file in os.scandir(driver._get_mount_point_for_share(share)):
             with contextlib.suppress(FileNotFoundError):
                 if file.is_file() and not file.name.startswith("."):
                     reason = "the NFS driver cannot adopt a file"
-                    entries.append(_entry(file.name, file.stat().st_size, ids.get(file.name), reason))
+                    entry = _entry(file.name, file.stat().st_size, ids.get(file.name), reason)
+                    entries.append(entry | {"extra_info": _file_facts(file.path) if file.name in encrypted else None})
 
     return import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *paging)
+
+
+def _file_facts(path: str) -> dict[str, str] | None:
+    """Return None if a hypervisor has taken the file's ownership."""
+    with contextlib.suppress(OSError), open(path, "rb") as file:
+        return {"format": _format_of(file.read(_MAGIC_BYTES))}
+    return None
 
 
 def _entry(name: str, size: int, volume_id: str | None, reason_not_safe: str) -> dict[str, Any]:

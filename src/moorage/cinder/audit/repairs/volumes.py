@@ -82,8 +82,9 @@ def _delete_if_empty(snapshot: Snapshot, facts: Facts) -> Repair:
     proof.require_listing(facts)
     if facts.image is not None:
         raise Unproven(
-            f"It is unknown whether {facts.image.place} is complete, so do not reset the volume. Search the volume"
-            " service's log for its ID. If its creation failed, have its owner delete it"
+            f"It is unknown whether {facts.image.place} is complete, so do not reset the volume. Search the logs of"
+            " the volume and backup services for its ID. If its creation failed, set its state to error, and have its"
+            " owner delete it"
         )
 
     _require_no_copies(facts)

@@ -1,0 +1,85 @@
+"""Keep a full or silent Ceph pool from stopping the backup service's other requests.
+
+Ceph's libraries wait for such a pool without a time limit. Even opening an image for writing waits for free space.
+"""
+
+from __future__ import annotations
+
+import errno
+from importlib import import_module
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING or __package__:
+    from .backup_refusals import refuse
+    from .ceph_backups import connected
+    from .monitor_ceph import write_probe
+    from .patching import Change, Function, find, nonblocking
+else:
+    from backup_refusals import refuse
+    from ceph_backups import connected
+    from monitor_ceph import write_probe
+    from patching import Change, Function, find, nonblocking
+
+_FULL_FORCE = 128
+"""librados's flag for a write that a full pool must accept. The Python module of Ceph 16 has no name for it."""
+
+
+def in_native_threads(target: str) -> Change:
+    """Have one module create and use the objects of a library's class outside the event loop.
+
+    `target` is written `module:library.Class`.
+    """
+
+    def change() -> None:
+        module, _, path = target.partition(":")
+        library, _, name = path.partition(".")
+        if find(f"{module}:{library}") is None:  # an image without Ceph's libraries
+            return
+
+        create = find(target)
+
+        def create_in_thread(*args: Any, **kwargs: Any) -> Any:
+            return nonblocking(nonblocking(create)(*args, **kwargs))
+
+        names = vars(find(f"{module}:{library}")) | {name: create_in_thread}
+        setattr(import_module(module), library, SimpleNamespace(**names))
+
+    return change
+
+
+def back_up_unless_full(back_up: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> Any:
+    """Fail a backup to a full pool. Only a few requests run at once, so waiting backups would keep restores out."""
+    with connected(driver, backup.container) as pool:
+        try:
+            nonblocking(write_probe)(pool.ioctx)
+        except driver.rados.Error as error:
+            if error.errno not in (errno.EDQUOT, errno.ENOSPC):
+                raise
+            refuse("the backup pool is full; delete old backups, or ask an administrator for more space")
+
+    return back_up(driver, backup, *args, **kwargs)
+
+
+def delete_even_if_full(delete: Function, driver: Any, backup: Any) -> None:
+    """Let Ceph accept the writes of a deletion on a full pool, because that is how a user frees space."""
+    connect = driver._connect_to_rados
+
+    def connect_even_if_full(*args: Any, **kwargs: Any) -> Any:
+        client, ioctx = connect(*args, **kwargs)
+        ioctx.set_osdmap_full_try()
+        _create_trash(driver.rados, ioctx)
+        return client, ioctx
+
+    driver._connect_to_rados = connect_even_if_full  # each request has its own driver
+    try:
+        delete(driver, backup)
+    finally:
+        driver._connect_to_rados = connect
+
+
+def _create_trash(rados: Any, ioctx: Any) -> None:
+    """Create the empty object that a pool gets at the first removal of an image, which a full pool would refuse."""
+    with rados.WriteOpCtx() as operation:
+        operation.new(rados.LIBRADOS_CREATE_IDEMPOTENT)
+        nonblocking(ioctx).operate_write_op(operation, "rbd_trash", flags=_FULL_FORCE)
