@@ -217,6 +217,43 @@ def test_rounded_size_of_an_encrypted_volume_is_named_as_unchecked(fake, cinder)
     assert "sizes of encrypted volumes" in unseen(report)
 
 
+@pytest.mark.parametrize(
+    ("fields", "extra_bytes", "expected"),
+    [(KEY, 2**21, ""), ({}, 2**21, "volume-not-encrypted"), ({}, GIB, "image-larger:record-size volume-not-encrypted")],
+)
+def test_volume_of_an_encrypted_type_needs_a_key(fake, cinder, fields, extra_bytes, expected):
+    fake.encryption = {"provider": "luks"}
+    arrange(fake, [record(**fields)], [image(gib=11, bytes=10 * GIB + extra_bytes)])
+
+    assert audit(cinder) == expected
+
+
+@pytest.mark.parametrize(
+    ("protocol", "format", "expected"),
+    [
+        ("ceph", "luks", ""),
+        ("ceph", "qcow2", "image-wrong-format"),
+        ("nfs", "qcow2", ""),
+        ("nfs", "luks", "image-wrong-format"),
+    ],
+)
+def test_encrypted_volume_needs_the_format_of_its_backend(fake, cinder, protocol, format, expected):
+    fake.capabilities["a"]["storage_protocol"] = protocol
+    arrange(fake, [record(**KEY)], [image(format=format)])
+
+    assert audit(cinder) == expected
+
+
+def test_listed_export_is_not_called_unread(fake, cinder):
+    fake.capabilities["a"]["storage_protocol"] = "nfs"
+    arrange(fake, [record()], [image()])
+
+    report = cinder("audit", "--compare-storage")
+
+    assert report["complete"]
+    assert "could not read" not in str(report["checks"])
+
+
 def test_explanation_says_whether_it_saw_the_storage(fake, cinder):
     arrange(fake, [record()])
 

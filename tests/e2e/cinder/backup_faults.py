@@ -23,11 +23,11 @@ from in_image import ADMIN, rbd_driver, report  # first, because it prepares the
 
 import rados
 import rbd
+from cinder.db import api as db
 from os_brick.initiator import linuxrbd
 from oslo_config.cfg import CONF
 
 from cinder import context, exception, objects, rpc
-from cinder.db import api as db
 
 MIB = 2**20
 CEPH_CONF = "/etc/ceph/ceph.conf"

@@ -2,7 +2,7 @@
 
 import pytest
 from tests.e2e.cinder.backup_model.model import Model
-from tests.e2e.cinder.backup_model.sequences import run_sequence
+from tests.e2e.cinder.backup_model.sequences import run_disturbed_requests, run_mismatched_restores, run_sequence
 from tests.e2e.cinder.backup_model.site import BACKENDS, CEPH_TARGET, NFS_TARGET, site, slow_down
 from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 
@@ -17,6 +17,26 @@ def running(request, tmp_path_factory):
     with site(tmp_path_factory.mktemp("cinder"), pair, target) as deployment:
         slow_down(deployment, "fast", "slow", CEPH_TARGET)
         yield deployment, target, first_seed
+
+
+def test_mismatched_restores_keep_every_rule(running):
+    deployment, target, _ = running
+    model = Model(deployment, BACKENDS, target)
+
+    run_mismatched_restores(model)
+
+    model.finish()
+
+
+def test_disturbed_requests_keep_every_rule(running):
+    deployment, target, _ = running
+    if target != CEPH_TARGET:
+        pytest.skip("the test cannot fill an export")
+    model = Model(deployment, BACKENDS, target)
+
+    run_disturbed_requests(model)
+
+    model.finish()
 
 
 @pytest.mark.parametrize("number", range(10))

@@ -181,7 +181,7 @@ PATCHES = (
                 _OPENS_WITHOUT_TRUNCATING,  # Cinder opens the volume before the check
                 wrap(f"{_CEPH_TARGET}.restore", ceph_backups.restore_after_check),
                 wrap(f"{_NFS_TARGET}.restore", nfs_backups.restore_after_check),
-            ]
+            ],
         },
         guards_data=True,
     ),

@@ -116,7 +116,9 @@ class _CephTarget:
     def missing_metadata(self, backup: Any) -> str:
         """Return the path of the object that has the volume's record, if that is gone."""
         is_in_target = backup.container == self._name
-        with nullcontext(self._pool) if is_in_target else ceph_backups.connected(self._driver, backup.container) as pool:
+        with (
+            nullcontext(self._pool) if is_in_target else ceph_backups.connected(self._driver, backup.container) as pool
+        ):
             return "" if pool.has_metadata(backup) else f"{backup.container}/{ceph_backups.metadata_object(backup)}"
 
     def stored(self, _records: Sequence[Any]) -> dict[str, str]:

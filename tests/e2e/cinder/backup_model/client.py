@@ -49,6 +49,18 @@ class Client:
     def restore(self, backup, volume):
         self.call("POST", f"/backups/{backup}/restore", {"restore": {"volume_id": volume}})
 
+    def act(self, volume, action, **fields):
+        return self.call("POST", f"/volumes/{volume}/action", {action: fields})
+
+    def format_for_hypervisor(self, volume):
+        """Return the format in which Nova would open an encrypted volume."""
+        data = self.act(volume, "os-initialize_connection", connector={})["connection_info"]["data"]
+        self.act(volume, "os-terminate_connection", connector={})
+        return "qcow2" if data.get("format") == "qcow2" else "luks"
+
+    def messages(self, volume):
+        return [item["user_message"] for item in self.call("GET", f"/messages?resource_uuid={volume}")["messages"]]
+
     def list(self, kind):
         """The newest comes first."""
         return self.call("GET", f"/{kind}s/detail")[f"{kind}s"]

@@ -5,11 +5,16 @@ The rules:
 - A request that nothing interrupts succeeds, unless it is an incremental backup without a usable parent.
 - Every backup that was `available` stays so until it is deleted, and restores with the right content.
 - The audit names whatever the storage holds beyond the available volumes and backups, and doubts no good backup.
-- A deletion finishes if it is repeated, and leaves no data.
+- A deletion finishes if it is repeated, and leaves no data, even in a full pool.
+- A restore that cannot succeed leaves its destination unchanged, and gives its owner the reason.
+- An `available` volume is encrypted if its type is, and opens in the format that a hypervisor is told.
+- An interrupted or simultaneous request ends in a state that the owner can act on.
 """
 
+import contextlib
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from tests.e2e.cinder.backup_model.client import GONE, TENANT, Client, Refused
@@ -23,6 +28,12 @@ class Volume:
     backend: str
     content: dict
     moves: int = 0
+    encrypted_type: str | None = None
+
+    @property
+    def layout(self):
+        """A restore needs the same layout. Only an encrypted volume has another format on NFS than on Ceph."""
+        return self.encrypted_type and (self.encrypted_type, self.backend.startswith("nfs-"))
 
 
 @dataclass
@@ -33,6 +44,7 @@ class Copy:
     content: dict | None
     moves: int = 0
     is_of_snapshot: bool = False
+    layout: tuple | None = None
 
 
 class Model:
@@ -55,20 +67,20 @@ class Model:
         self._earlier_names = self._stored_names()
         self._earlier_volumes = {item["id"] for item in self.api.list("volume")}
         self._named_leftovers = set()
+        self._is_target_full = False
 
     @property
     def good_backups(self):
         return [id for id, backup in self.backups.items() if backup.content is not None]
 
-    def create(self, backend):
-        id = self.api.create("volume", size=1, volume_type=backend)
+    def create(self, backend, encrypted_type=None):
+        id = self._request_volume(backend, encrypted_type)
         assert self.api.outcome("volume", id) == "available"
-
-        self.volumes[id] = Volume(backend, {})
         return id
 
     def write(self, volume, changes):
-        self.storage.write(self.api.show("volume", volume), changes)
+        write = self.storage.write_encrypted if self.volumes[volume].encrypted_type else self.storage.write
+        write(self.api.show("volume", volume), changes)
 
         merged = self.volumes[volume].content | changes
         self.volumes[volume].content = {number: seed for number, seed in merged.items() if seed is not None}
@@ -85,7 +97,7 @@ class Model:
         snapshot = self.snapshots.get(source)
         volume = snapshot.volume if snapshot else source
         content = (snapshot or self.volumes[volume]).content
-        may_fail = kill or (incremental and not self.has_usable_parent(volume))
+        may_fail = kill or self._is_target_full or (incremental and not self.has_usable_parent(volume))
 
         interrupt = self._interrupter(kill, BACKUP, self.target)
         try:
@@ -99,8 +111,35 @@ class Model:
         self._expect(succeeded or may_fail, f"backup {id} failed: {self.api.show('backup', id)['fail_reason']}")
         assert self.api.outcome("snapshot" if snapshot else "volume", source) == "available"
 
-        self.backups[id] = Copy(volume, content if succeeded else None, self.volumes[volume].moves, bool(snapshot))
+        state = self.volumes[volume]
+        self.backups[id] = Copy(volume, content if succeeded else None, state.moves, bool(snapshot), state.layout)
         return id
+
+    def back_up_simultaneously(self, volume, count=3):
+        """Cinder may refuse or fail all but one."""
+
+        def request(_):
+            with contextlib.suppress(Refused):
+                return self.api.create("backup", volume_id=volume)
+
+        with ThreadPoolExecutor(count) as pool:
+            accepted = list(filter(None, pool.map(request, range(count))))
+
+        state = self.volumes[volume]
+        for id in accepted:
+            content = state.content if self.api.outcome("backup", id) == "available" else None
+            self.backups[id] = Copy(volume, content, state.moves, layout=state.layout)
+
+        self._expect(not set(accepted).isdisjoint(self.good_backups), f"no backup of {volume} succeeded")
+        assert self.api.outcome("volume", volume, limit=60) == "available"
+
+    @contextlib.contextmanager
+    def full_target(self):
+        """The target must be a Ceph pool."""
+        with self.storage.filled(self.target):
+            self._is_target_full = True
+            yield
+            self._is_target_full = False
 
     def restore(self, backup, volume, *, kill=False):
         interrupt = self._interrupter(kill, BACKUP, self.volumes[volume].backend)
@@ -109,18 +148,22 @@ class Model:
 
         self._check_restore(backup, volume, may_fail=kill)
 
-    def restore_as_new(self, backup, backend):
-        id = self.api.create("volume", size=1, volume_type=backend, backup_id=backup)
-        self.volumes[id] = Volume(backend, {})
+    def restore_as_new(self, backup, backend, encrypted_type=None, *, kill=False):
+        container = kill and Container(self.deployment, BACKUP)
+        id = self._request_volume(backend, encrypted_type, backup_id=backup)
 
-        self._check_restore(backup, id, may_fail=False)
+        if kill:
+            poll(lambda: self.api.show("backup", backup)["status"] == "restoring", what="the restore", interval=0.1)
+            container.kill()
+            self.kills += 1
+
+        self._check_restore(backup, id, may_fail=kill)
         return id
 
     def move(self, volume, backend, *, kill=False):
         state = self.volumes[volume]
         interrupt = self._interrupter(kill, state.backend, backend)
-        retype = {"new_type": backend, "migration_policy": "on-demand"}
-        self.api.call("POST", f"/volumes/{volume}/action", {"os-retype": retype})
+        self.api.act(volume, "os-retype", new_type=backend, migration_policy="on-demand")
 
         if interrupt("volume", volume):
             del self.volumes[volume]  # it needs an administrator, so the audit must name it
@@ -165,7 +208,8 @@ class Model:
         # Newest first, so that each backup must also survive the deletion of all later ones.
         for backup in reversed(list(self.backups)):
             if backup in self.good_backups:
-                restored = self.restore_as_new(backup, self.backends[0])
+                encrypted_type, is_file = self.backups[backup].layout or (None, False)
+                restored = self.restore_as_new(backup, self.backends[-1 if is_file else 0], encrypted_type)
                 if restored in self.volumes:
                     self.delete_volume(restored)
             self.delete_backup(backup)
@@ -174,9 +218,40 @@ class Model:
         self._expect(not left, f"deleting everything leaves {sorted(left)}")
         assert not self.violations, "\n".join(self.violations)
 
+    def _request_volume(self, backend, encrypted_type, **fields):
+        """An encrypted type names no backend, so the other backends are disabled until the volume is placed."""
+        others = [f"cinder@{name}" for name in self.backends if name != backend] if encrypted_type else []
+
+        def switch(action):
+            for host in others:
+                self.api.call("PUT", f"/os-services/{action}", {"host": host, "binary": "cinder-volume"})
+
+        switch("disable")
+        id = self.api.create("volume", size=1, volume_type=encrypted_type or backend, **fields)
+        poll(lambda: self.api.show("volume", id)["os-vol-host-attr:host"], what="the placement", interval=0.2)
+        switch("enable")
+
+        self.volumes[id] = Volume(backend, {}, encrypted_type=encrypted_type)
+        return id
+
+    def _check_refusal(self, backup, volume):
+        status = self.api.show("volume", volume)["status"]
+        self._expect(status == "error_restoring", f"volume {volume} is {status}, although backup {backup} does not fit")
+        is_explained = any("nothing was written" in message for message in self.api.messages(volume))
+        self._expect(is_explained, f"the owner of volume {volume} gets no reason")
+
+        self.api.act(volume, "os-reset_status", status="available")
+        if not self._has(volume, self.volumes[volume].content):
+            self._expect(False, f"a restore that cannot succeed has changed volume {volume}")
+            self.delete_volume(volume)
+
     def _check_restore(self, backup, volume, *, may_fail):
         succeeded = self.api.outcome("volume", volume) == "available"
         assert self.api.outcome("backup", backup) == "available"
+
+        if self.backups[backup].layout != self.volumes[volume].layout:
+            self._check_refusal(backup, volume)
+            return
 
         content = self.backups[backup].content
         if succeeded and self._has(volume, content):
@@ -260,7 +335,11 @@ class Model:
         return interrupt
 
     def _has(self, volume, content):
-        return self.storage.checksums(self.api.show("volume", volume)) == checksums_of(content)
+        record = self.api.show("volume", volume)
+        if not self.volumes[volume].encrypted_type:
+            return self.storage.checksums(record) == checksums_of(content)
+
+        return record["encrypted"] and self.storage.decrypts_to(record, self.api.format_for_hypervisor(volume), content)
 
     def _own_volumes(self):
         listed = self.api.call("GET", "/volumes/detail?all_tenants=1")["volumes"]

@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 
 from tests.e2e.cinder.backup_model.client import add_tenant
-from tests.e2e.cinder.deployment import CINDER, NFS_SERVER, deployed, session
+from tests.e2e.cinder.deployment import CINDER, FIXED_KEY, LUKS, NFS_SERVER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes, backup_target
 from tests.e2e.cloud import holds
 
@@ -13,15 +13,20 @@ from moorage.cinder.types.backup_backend import KIND
 BACKENDS = ("fast", "slow", "nfs-a")
 CEPH_TARGET = "backups"
 NFS_TARGET = "nfs-backups"
+ENCRYPTED_TYPES = ("secret", "other-secret")
+"""They name no backend."""
 QUICK_STOP = {"deployment": {"terminationGracePeriodSeconds": 10}}
 """A service ignores the request to stop while it starts, as it does after a kill."""
 
 
 @contextlib.contextmanager
 def site(folder, pair, target, backends=BACKENDS):
-    with deployed(folder, pair=pair, volume={"migrateTo": ["NFS", "RBD"], **QUICK_STOP}) as deployment:
+    volume = {"migrateTo": ["NFS", "RBD"], **QUICK_STOP}
+    with deployed(folder, pair=pair, volume=volume, extraConfig=FIXED_KEY) as deployment:
         asyncio.run(_attach(deployment, backends, target))
         add_tenant(deployment)
+        for name in ENCRYPTED_TYPES:
+            deployment.openstack("volume", "type", "create", *LUKS, name)
 
         # Many copies write their zeros, and the cluster has only 20 GiB.
         deployment.ceph.run("ceph", "config", "set", "osd", "bluestore_compression_mode", "force")

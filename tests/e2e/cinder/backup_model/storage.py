@@ -1,15 +1,19 @@
 """Read and write the pools and exports directly, as a hypervisor and a storage administrator would."""
 
+import contextlib
 import errno
 import hashlib
 import json
 import os
 import random
+import re
 import struct
 import subprocess
 from dataclasses import dataclass
 
-from tests.e2e.cinder.deployment import CinderDeployment
+from tests.e2e.cinder.ceph_releases import DEFAULT
+from tests.e2e.cinder.deployment import FIXED_KEY, CinderDeployment
+from tests.real.process import poll
 
 OBJECT = 4 * 2**20
 """The model divides a volume as Ceph does, so that a discard removes whole objects."""
@@ -82,6 +86,43 @@ class Storage:
 
         self._import(volume, records)
 
+    def write_encrypted(self, volume, changes):
+        """Write through qemu, as a guest would. Only an image on Ceph needs a copy, whose changed blocks are put back."""
+        path = self._file(volume)
+        commands = []
+        for number, seed in changes.items():
+            block = self.deployment.folder / f"block-{number}"
+            block.write_bytes(data_of(seed))
+            commands.append(f"write -s {block} {number * OBJECT} 4096")
+
+        is_file = bool(self._export(backend_of(volume)))
+        done = self._qemu_io(path, "qcow2" if is_file else "luks", commands)
+        assert done.returncode == 0, done.stderr
+
+        if not is_file:
+            with path.open("rb") as file:
+                header = path.stat().st_size - OBJECTS * OBJECT
+                offsets = [header + number * OBJECT for number in changes]
+                blocks = [struct.pack("<QQ", start, 4096) + os.pread(file.fileno(), 4096, start) for start in offsets]
+            self._import(volume, [b"w" + block for block in blocks])
+
+    def decrypts_to(self, volume, format, content):
+        """Whether qemu opens the volume in this format, and reads the content."""
+        done = self._qemu_io(self._file(volume), format, [f"read -v {number * OBJECT} 4096" for number in content])
+        dumped = re.findall(r"^[0-9a-f]{8}:  ((?:[0-9a-f]{2} ){16})", done.stdout, re.MULTILINE)
+        return done.returncode == 0 and bytes.fromhex("".join(dumped)) == b"".join(map(data_of, content.values()))
+
+    def _qemu_io(self, path, format, commands):
+        secret = f"secret,id=key,data={FIXED_KEY['key_manager']['fixed_key']}"
+        key = "encrypt.key-secret" if format == "qcow2" else "key-secret"
+        options = f"driver={format},{key}=key,file.filename={path},file.locking=off"
+
+        folder = self.deployment.folder
+        sandbox = ["bwrap", "--ro-bind", DEFAULT.image_root(), "/", "--dev", "/dev", "--tmpfs", "/tmp"]
+        argv = [*sandbox, "--bind", folder, folder, "qemu-io", "--object", secret, "--image-opts", options]
+        argv += [word for command in ("length", *commands) for word in ("-c", command)]
+        return subprocess.run(argv, capture_output=True, text=True, check=False)
+
     def fill(self, volume, data):
         self._import(volume, [b"w" + struct.pack("<QQ", 0, len(data)) + data])
 
@@ -92,12 +133,7 @@ class Storage:
 
     def checksums(self, volume):
         """Read every byte, and return the checksum of each object that holds data."""
-        if export := self._export(backend_of(volume)):
-            path = export / image_of(volume)
-        else:
-            path = self._scratch()
-            self.deployment.ceph.run("rbd", "export", f"{backend_of(volume)}/{image_of(volume)}", path)
-
+        path = self._file(volume)
         assert path.stat().st_size == OBJECTS * OBJECT
         with path.open("rb") as file:
             return {number: _checksum(data) for number, data in _allocated(file.fileno()) if not ZEROS.startswith(data)}
@@ -119,6 +155,34 @@ class Storage:
 
         trash = json.loads(self.deployment.ceph.run("rbd", "trash", "ls", "--all", "--format=json", store))
         return {*self.deployment.ceph.images(store), *(item["name"] for item in trash)}
+
+    @contextlib.contextmanager
+    def filled(self, pool):
+        """Lower a Ceph pool's quota until it refuses writes."""
+        ceph = self.deployment.ceph
+
+        def set_quota(objects):
+            ceph.run("ceph", "osd", "pool", "set-quota", pool, "max_objects", str(objects))
+            poll(lambda: is_full() == bool(objects), what=f"a quota of {objects}", limit=120, interval=1)
+
+        def is_full():
+            pools = json.loads(ceph.run("ceph", "osd", "pool", "ls", "detail", "--format=json"))
+            return any(item["pool_name"] == pool and "full" in item["flags_names"].split(",") for item in pools)
+
+        set_quota(1)
+        try:
+            yield
+        finally:
+            set_quota(0)
+
+    def _file(self, volume):
+        """Return the volume's file, or a copy of its image."""
+        if export := self._export(backend_of(volume)):
+            return export / image_of(volume)
+
+        path = self._scratch()
+        self.deployment.ceph.run("rbd", "export", f"{backend_of(volume)}/{image_of(volume)}", path)
+        return path
 
     def _export(self, store):
         return self.deployment.export(store.removeprefix("nfs-")) if store.startswith("nfs-") else None
