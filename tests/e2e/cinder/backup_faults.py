@@ -26,6 +26,7 @@ import rbd
 from cinder.db import api as db
 from os_brick.initiator import linuxrbd
 from oslo_config.cfg import CONF
+from patching import nonblocking
 
 from cinder import context, exception, objects, rpc
 
@@ -113,7 +114,8 @@ def connected(volume):
     if file := file_of(volume):
         return file.open("r+b")
 
-    metadata = linuxrbd.RBDImageMetadata(rbd.Image(VOLUMES, volume.name), "volumes", "cinder", CEPH_CONF)
+    image = linuxrbd.RBDVolume(linuxrbd.RBDClient("cinder", "volumes", conffile=CEPH_CONF), volume.name)
+    metadata = linuxrbd.RBDImageMetadata(image, "volumes", "cinder", CEPH_CONF)
     return contextlib.closing(linuxrbd.RBDVolumeIOWrapper(metadata))
 
 
@@ -127,7 +129,7 @@ def back_up(driver, volume, *, of_snapshot=False, **fields):
 
     try:
         with connected(volume) as source:
-            backup.update({"status": "available", **(driver.backup(backup, source) or {})})
+            backup.update({"status": "available", **(driver.backup(backup, nonblocking(source)) or {})})
     except (exception.CinderException, rbd.Error) as error:
         backup.update({"status": "error", "fail_reason": str(error)})
 
@@ -143,7 +145,7 @@ def restored(driver, backup, volume=None, offset=0):
 
     with contextlib.suppress(exception.CinderException, rbd.Error, OSError):
         with connected(volume) as destination:
-            driver.restore(backup, volume.id, destination, False)
+            driver.restore(backup, volume.id, nonblocking(destination), False)
         return read(volume, offset)
     return None
 

@@ -22,7 +22,21 @@ else:
     from patching import Change, Function, find, nonblocking
 
 _FULL_FORCE = 128
-"""librados's flag for a write that a full pool must accept. The Python module of Ceph 16 has no name for it."""
+"""librados's flag for a write that a full pool must accept. Its Python module has no name for it."""
+
+
+class _Threaded:
+    """Runs an object's methods in native threads.
+
+    Eventlet's own proxy is callable, so the proxy that Cinder puts around a volume would take it for a method.
+    """
+
+    def __init__(self, wrapped: Any) -> None:
+        self._wrapped = wrapped
+
+    def __getattr__(self, name: str) -> Any:
+        attribute = getattr(self._wrapped, name)
+        return nonblocking(attribute) if callable(attribute) else attribute
 
 
 def in_native_threads(target: str) -> Change:
@@ -40,7 +54,7 @@ def in_native_threads(target: str) -> Change:
         create = find(target)
 
         def create_in_thread(*args: Any, **kwargs: Any) -> Any:
-            return nonblocking(nonblocking(create)(*args, **kwargs))
+            return _Threaded(nonblocking(create)(*args, **kwargs))
 
         names = vars(find(f"{module}:{library}")) | {name: create_in_thread}
         setattr(import_module(module), library, SimpleNamespace(**names))
