@@ -14,10 +14,11 @@ import threading
 import time
 import tracemalloc
 import uuid
+from importlib.metadata import version
 from pathlib import Path
 from unittest import mock
 
-from in_image import ADMIN, rbd_driver, report  # first, because it prepares the threading library
+from in_image import ADMIN, load_driver, rbd_driver, report  # first, because it prepares the threading library
 
 # isort: split
 
@@ -485,6 +486,22 @@ def owner_sees_why_a_restore_was_refused():
 
     messages = db.message_get_all(ADMIN, {"resource_uuid": volume.id})
     return any("cannot encrypt" in message_field.translate_detail(item["detail_id"]) for item in messages)
+
+
+@rule
+def hypervisor_gets_the_format_of_an_encrypted_file():
+    driver = load_driver("nfs.NfsDriver")
+    driver._get_mount_point_for_share = lambda _share: "/tmp"
+    formats = []
+
+    for fields in (encrypted(new_type()), {}):
+        volume = new_file(b"", **fields)
+        subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", file_of(volume), "1G"], check=True)
+        with mock.patch("cinder.utils.get_root_helper", return_value="env"):
+            formats.append(driver.initialize_connection(volume, {})["data"]["format"])
+
+    is_recorded_format_used = version("cinder") >= "29"
+    return formats[0] == "qcow2" and (formats[1] == "raw" or not is_recorded_format_used)
 
 
 def backup_manager():

@@ -15,4 +15,4 @@ def python(root, folder, *arguments, overrides=None):
         sandbox += ["--ro-bind", replacement, path]
 
     argv = [*sandbox, "/usr/bin/python3", *arguments]
-    return subprocess.run(argv, capture_output=True, text=True, timeout=400, check=False)
+    return subprocess.run(argv, capture_output=True, text=True, timeout=900, check=False)

@@ -19,6 +19,7 @@ if TYPE_CHECKING or __package__:
         clone_guards,
         database_guards,
         deletion_guards,
+        format_guards,
         memory_guards,
         nfs_backups,
         pool_guards,
@@ -36,6 +37,7 @@ else:
     import clone_guards
     import database_guards
     import deletion_guards
+    import format_guards
     import memory_guards
     import nfs_backups
     import pool_guards
@@ -234,6 +236,12 @@ PATCHES = (
             "volume": [uses(_RBD_CLIENT), wrap(f"{_RBD_DRIVER}.delete_volume", deletion_guards.delete_volume_fully)],
             "backup": [_READS_NFS_BACKUPS, wrap(f"{_NFS_TARGET}.delete_backup", nfs_backups.delete_fully)],
         },
+    ),
+    Patch(
+        "encrypted-files",
+        "Cinder 29 tells a hypervisor that an encrypted volume on NFS is raw, although it is qcow2",
+        "The hypervisor gets the file's real format",
+        {"volume": [wrap(f"{_NFS_DRIVER}.initialize_connection", format_guards.connect_in_real_format)]},
     ),
     Patch(
         "free-clone-sources",

@@ -21,6 +21,7 @@ _SCRIPTS: Final = (
     "database_guards.py",
     "deletion_guards.py",
     "faults.py",
+    "format_guards.py",
     "keep_services.py",
     "memory_guards.py",
     "monitor.py",
