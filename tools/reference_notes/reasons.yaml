@@ -25,6 +25,7 @@ DirectoryRejects: New LDAP settings [failed their test](held-changes.md#ldap). C
 FirstBindRefused: The directory refuses a new backend's bind account. Correct its Secret.
 ProviderRejects: New OIDC or SAML settings [failed their test](held-changes.md#oidc-and-saml). Correct the fields that the message names.
 TrialFailed: New settings or a new image failed their [test before rollout](held-changes.md#what-is-tested). Correct or revert them.
+RemovalRejected: A [removal of access](held-changes.md#removals-of-access) in a held LDAP edit has failed its own test. Correct the fields that the message names.
 TestInconclusive: A test had [no clear result](held-changes.md#the-decision), and is repeated. Wait, or force the change.
 AdoptionDiffers: The manifest would change the access or user IDs of what it adopts. Make it match the cloud, or force the change.
 SuspectedTypo: An edit replaces a role assignment with one that [looks misspelt](held-changes.md#roles). Correct it, or force the change.
@@ -144,6 +145,7 @@ AccessWidened: An LDAP edit rolled out, and [some users gained access](held-chan
 DirectoryProbeFailed: The directory failed its [health check](ldap.md#health-checks). Look up the reason that starts the message.
 KeystoneVulnerable: This release of Keystone has [a flaw that affects the backend](extra-options.md#vulnerable-keystone-releases). Upgrade Keystone.
 Connected, UserFound: Keystone can use the directory.
+MemberFound: Keystone has found a member of a group in `spec.groups`.
 ClientAccepted, ProviderResponds: An endpoint of the provider passed [its check](provider-probes.md).
 
 # Cinder

@@ -2,7 +2,6 @@
 
 import pytest
 from ldap3 import MODIFY_REPLACE
-from tests.e2e.one_machine.test_when_access_ends import cells_of
 from tests.e2e.sign_on.cloud import PROJECT
 from tests.real import corporate
 from tests.real.directory import CORP
@@ -11,7 +10,8 @@ from tests.real.process import poll
 from .removals import edited
 from .sites import CachedOperator, State25, State30, output_of
 from .sources import Samba
-from .test_ldap_removals import WideOpenLDAP
+from .tables import cells_of
+from .wide_directories import WideOpenLDAP
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 

@@ -11,10 +11,10 @@ import yaml
 from keystonemiddleware import auth_token
 from tests.delegation.harness import running_service, spiffe_id
 from tests.delegation.integrations.wsgi import protect
+from tests.e2e.access.tables import cells_of
 from tests.e2e.one_machine.cached_keystone import deployed
 from tests.keystone.offboarding.logins import ec2_key, ec2_works, is_valid, logs_in, password, trust_scope
 from tests.real.delegation.cloud import Cloud
-from tests.real.environments import ROOT
 from tests.real.keystone import PASSWORD
 from tests.real.object_gateway import object_gateway
 
@@ -23,20 +23,8 @@ from moorage_auth import middleware
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 
-PAGE = ROOT / "docs/reference/when-access-ends.md"
 WORKS_AFTERWARDS = {"Ends": False, "Expires": True, "Survives": True}
 BY_GROUP = "Remove the user from the group that has the role"
-
-
-def cells_of(heading):
-    """Return the cells of the tables whose first column has this heading, by change and credential."""
-    cells = {}
-    for block in PAGE.read_text().split("\n\n"):
-        if block.startswith(f"| {heading} |"):
-            head, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in block.splitlines())
-            for change, *values in rows:
-                cells |= {(change, name): text for name, text in zip(head[1:], values, strict=True)}
-    return cells
 
 
 def documented():

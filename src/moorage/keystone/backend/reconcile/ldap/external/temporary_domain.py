@@ -96,6 +96,12 @@ async def _estimate(state: DirectoryState, edit: OptionsEdit) -> Samples | None:
 async def _with_change(
     state: DirectoryState, identity: Identity, directory: ConfigState, edit: OptionsEdit, own: Samples | None
 ) -> ConfigState:
+    if directory.is_simulated and own is None and edit.omitted:
+        # `listed_change` needs the stored settings to show what the omission changes.
+        stored = await find_user(identity, directory.domain, ANY_NAME, may_list=False)
+        if stored.result == UNUSABLE:
+            return replace(directory, temporary_lookup=stored)
+
     try:
         if directory.is_simulated:
             change = change_of(own, is_revert=edit.is_revert) if own else AccessChange()
