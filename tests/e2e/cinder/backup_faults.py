@@ -614,7 +614,7 @@ def full_pool_refuses_backups_and_allows_deletions():
     single = back_up(ceph(), volume, container="full", of_snapshot=True)
 
     with filled("full") as is_still_full:
-        content = restored(ceph(), kept)
+        contents = {restored(ceph(), kept), restored(ceph(), kept, new_volume())}  # by Cinder, and by `rbd`
         for backup in (incremental, single):
             delete(ceph(), backup)
         refused = back_up(ceph(), volume, container="full")
@@ -624,7 +624,7 @@ def full_pool_refuses_backups_and_allows_deletions():
 
     with cluster.open_ioctx("full") as pool:
         images = [name for name in rbd.RBD().list(pool) if volume.id in name]
-    return is_in_time and content == b"data" and "pool is full" in refused.fail_reason and len(images) == 1
+    return is_in_time and contents == {b"data"} and "pool is full" in refused.fail_reason and len(images) == 1
 
 
 @rule

@@ -79,7 +79,8 @@ def ceph_conf(pair, tmp_path_factory):
         cluster.run("ceph", "config", "set", "osd", "osd_client_watch_timeout", "10")  # of a killed client
         key = cluster.create_user("cinder", "volumes", "backups", "full")
         owner = cluster.run("ceph", "auth", "get-or-create-key", "client.owner", "mon", "allow *", "osd", "allow *")
-        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {key}\n[client.owner]\nkey = {owner.strip()}\n"
+        aged = "rbd_atime_update_interval = 1"  # a new image behaves like one that is over a minute old
+        yield f"[global]\nmon_host = {cluster.monitor}\nkey = {key}\n{aged}\n[client.owner]\nkey = {owner.strip()}\n"
 
 
 @pytest.fixture(scope="module")

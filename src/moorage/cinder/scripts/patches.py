@@ -206,13 +206,14 @@ PATCHES = (
     Patch(
         "stalled-pools",
         "One request that waits for a full or silent Ceph pool stops the whole backup service",
-        "Only that request waits. A backup to a full pool fails, and a deletion from it succeeds",
+        "Only that request waits. A backup to a full pool fails, and restores and deletions succeed",
         {
             "backup": [
                 uses(_RBD_CLIENT, f"{_CEPH_TARGET}._connect_to_rados"),
                 pool_guards.in_native_threads(f"{ceph_backups.DRIVER_MODULE}:rbd.Image"),
                 pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rbd.Image"),
                 pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rados.Rados"),
+                pool_guards.read_without_writing,
                 wrap(f"{_CEPH_TARGET}.backup", pool_guards.back_up_unless_full),
                 wrap(f"{_CEPH_TARGET}.delete_backup", pool_guards.delete_even_if_full),
             ]

@@ -6,6 +6,7 @@ Ceph's libraries wait for such a pool without a time limit. Even opening an imag
 from __future__ import annotations
 
 import errno
+import os
 from importlib import import_module
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -60,6 +61,14 @@ def in_native_threads(target: str) -> Change:
         setattr(import_module(module), library, SimpleNamespace(**names))
 
     return change
+
+
+def read_without_writing() -> None:
+    """Stop Ceph from recording when an image was last read. A restore would wait for that write on a full pool.
+
+    Ceph's libraries and the `rbd` command both read this variable.
+    """
+    os.environ["CEPH_ARGS"] = f"{os.environ.get('CEPH_ARGS', '')} --rbd_atime_update_interval=0".strip()
 
 
 def back_up_unless_full(back_up: Function, driver: Any, backup: Any, *args: Any, **kwargs: Any) -> Any:
