@@ -235,6 +235,7 @@ async def test_a_forced_id_attribute_is_still_probed(env: HoldHarness) -> None:
     before = await env.mounted()
     await env.edit(users={"idAttribute": "uid", "filter": "(uid=nobody)"})
     for _gate in ("IDs", "probe"):
+        await env.reconcile()  # the filter's own test, as a removal of access, takes turns with that of the whole edit
         assert (await env.reconcile())["ConfigProjected"] == HELD
         assert await env.mounted() == before
         conditions = json.dumps((await env.backend())["status"]["conditions"])
