@@ -490,6 +490,9 @@ def owner_sees_why_a_restore_was_refused():
 
 @rule
 def hypervisor_gets_the_format_of_an_encrypted_file():
+    from cinder.privsep import sys_admin_pctxt
+
+    sys_admin_pctxt.set_client_mode(False)  # inspect files in this process
     driver = load_driver("nfs.NfsDriver")
     driver._get_mount_point_for_share = lambda _share: "/tmp"
     formats = []
