@@ -14,7 +14,6 @@ import threading
 import time
 import tracemalloc
 import uuid
-from importlib.metadata import version
 from pathlib import Path
 from unittest import mock
 
@@ -503,8 +502,7 @@ def hypervisor_gets_the_format_of_an_encrypted_file():
         with mock.patch("cinder.utils.get_root_helper", return_value="env"):
             formats.append(driver.initialize_connection(volume, {})["data"]["format"])
 
-    is_recorded_format_used = version("cinder") >= "29"
-    return formats[0] == "qcow2" and (formats[1] == "raw" or not is_recorded_format_used)
+    return formats == ["qcow2", "raw"]
 
 
 def backup_manager():
@@ -515,7 +513,6 @@ def backup_manager():
     volume_utils.brick_get_connector_properties = lambda *_, **__: {}
     manager = BackupManager()
     manager.service = lambda _: ceph()
-    manager.driver_name = "cinder.backup.drivers.ceph.CephBackupDriver"
     manager.is_initialized = True
     manager._process_number = 1
     manager.volume_rpcapi = mock.Mock()
@@ -803,6 +800,7 @@ def outcomes():
 os.environ.update(
     OS_DATABASE__CONNECTION="sqlite:////tmp/cinder.db",
     OS_DEFAULT__TRANSPORT_URL="fake:/",
+    OS_DEFAULT__BACKUP_DRIVER="cinder.backup.drivers.ceph.CephBackupDriver",
     OS_DEFAULT__BACKUP_FILE_SIZE=str(MIB),
     OS_DEFAULT__BACKUP_CEPH_CHUNK_SIZE=str(8 * MIB),
     OS_DEFAULT__STATE_PATH="/tmp",

@@ -153,10 +153,10 @@ def test_rules_break_without_their_patch(outcomes, patch):
     assert outcomes("backup_faults.py", *CONTROLS[patch], without=patch) == dict.fromkeys(CONTROLS[patch], False)
 
 
-def test_unguarded_nfs_driver_still_calls_an_encrypted_file_raw(outcomes, release):
+def test_unguarded_nfs_driver_still_calls_an_encrypted_file_raw(outcomes):
     rule = "hypervisor_gets_the_format_of_an_encrypted_file"
 
-    assert outcomes("backup_faults.py", rule, without="encrypted-files") == {rule: release in OLDER}
+    assert outcomes("backup_faults.py", rule, without="encrypted-files") == {rule: False}
 
 
 def test_conversions_wait_for_their_turn(outcomes):

@@ -240,7 +240,7 @@ PATCHES = (
     ),
     Patch(
         "encrypted-files",
-        "Cinder 29 tells a hypervisor that an encrypted volume on NFS is raw, although it is qcow2",
+        "From Cinder 28 on, a hypervisor is told that an encrypted volume on NFS is raw, although it is qcow2",
         "The hypervisor gets the file's real format",
         {"volume": [wrap(f"{_NFS_DRIVER}.initialize_connection", format_guards.connect_in_real_format)]},
     ),
