@@ -142,6 +142,7 @@ CONFLICTS = {
     "SettingIncompatible": [
         (KOLLA, OIDC, "globals.yml", {"keystone_should_remove_identity_providers": True}),
         (KOLLA, OIDC, "globals.yml", {"openstack_release": 2025.1}),
+        (KOLLA, OIDC, "globals.yml", {"openstack_release": "zed"}),
         (KOLLA, rbd(user="fast"), "globals.yml", {"openstack_release": "2024.1", "cinder_backend_ceph": True}),
         (OSA, [cloud(), *oidc()], "user_variables.yml", {"keystone_use_uwsgi": True}),
         ("rhoso", OIDC, "plane.yaml", control_plane("keystone", httpdCustomization={"customConfigSecret": "own"})),

@@ -168,6 +168,10 @@ moorage/cinder/audit/repairs/volumes.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
 moorage/cinder/audit/repairs/images.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
+moorage/cinder/scripts/ceph_backups.py:
+  tests: [tests/cinder/test_ceph_backups.py]
+moorage/cinder/scripts/nfs_backups.py:
+  tests: [tests/cinder/test_nfs_backups.py]
 moorage/cinder/scripts/restore_checks.py:
   tests: [tests/cinder/test_restore_checks.py]
 moorage/cinder/scripts/size_guards.py:

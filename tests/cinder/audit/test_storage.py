@@ -244,6 +244,16 @@ def test_encrypted_volume_needs_the_format_of_its_backend(fake, cinder, protocol
     assert audit(cinder) == expected
 
 
+@pytest.mark.parametrize(
+    ("facts", "expected"), [({"bytes": str(9 * GIB)}, "image-smaller"), ({"bytes": str(10 * GIB)}, ""), ({}, "")]
+)
+def test_file_is_too_small_only_if_the_size_of_its_disk_is_known(fake, cinder, facts, expected):
+    fake.capabilities["a"]["storage_protocol"] = "nfs"
+    arrange(fake, [record()], [image(gib=1) | {"extra_info": facts}])
+
+    assert audit(cinder) == expected
+
+
 def test_listed_export_is_not_called_unread(fake, cinder):
     fake.capabilities["a"]["storage_protocol"] = "nfs"
     arrange(fake, [record()], [image()])

@@ -6,6 +6,7 @@ Prints whether each rule holds. The volumes have only a few MiB, whatever their 
 import contextlib
 import datetime
 import inspect
+import json
 import os
 import select
 import subprocess
@@ -28,13 +29,15 @@ from os_brick.initiator import linuxrbd
 from oslo_config.cfg import CONF
 from patching import nonblocking
 
-from cinder import context, exception, objects, rpc
+from cinder import context, coordination, exception, objects, rpc
 
 MIB = 2**20
 CEPH_CONF = "/etc/ceph/ceph.conf"
 EXPORT = Path("/tmp/export")
 QCOW2 = b"QFI\xfb" + bytes(20) + (1024 * MIB).to_bytes(8) + b"rest"
 OWNER = {"project_id": "project", "user_id": "user"}
+FIXED_KEY = "ab" * 32
+KEY_ID = str(uuid.UUID(int=0))
 RULES = []
 
 
@@ -487,22 +490,96 @@ def owner_sees_why_a_restore_was_refused():
     return any("cannot encrypt" in message_field.translate_detail(item["detail_id"]) for item in messages)
 
 
-@rule
-def hypervisor_gets_the_format_of_an_encrypted_file():
+def nfs_driver():
     from cinder.privsep import sys_admin_pctxt
 
     sys_admin_pctxt.set_client_mode(False)  # inspect files in this process
-    driver = load_driver("nfs.NfsDriver")
+    options = {"nas_secure_file_operations": "true", "nas_secure_file_permissions": "true"}
+    driver = load_driver("nfs.NfsDriver", **options)
     driver._get_mount_point_for_share = lambda _share: "/tmp"
-    formats = []
+    driver._is_share_eligible = lambda *_: True
+    driver._execute_as_root = False
+    driver._mounted_shares = ["localhost:/a"]
+    return driver
 
-    for fields in (encrypted(new_type()), {}):
-        volume = new_file(b"", **fields)
-        subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", file_of(volume), "1G"], check=True)
-        with mock.patch("cinder.utils.get_root_helper", return_value="env"):
-            formats.append(driver.initialize_connection(volume, {})["data"]["format"])
 
-    return formats == ["qcow2", "raw"]
+def new_encrypted_file(format="qcow2"):
+    type_id = new_type()
+    cipher = {"cipher": "aes-xts-plain64", "key_size": 256, "provider": "luks", "control_location": "front-end"}
+    db.volume_type_encryption_create(ADMIN, type_id, cipher)
+    volume = new_file(
+        b"", status="available", attach_status="detached", volume_type_id=type_id, encryption_key_id=KEY_ID
+    )
+
+    prefix = "encrypt.format=luks,encrypt." if format == "qcow2" else ""
+    options = ["-o", f"{prefix}key-secret=key,{prefix.partition(',')[2]}iter-time=10"]
+    secret = ["--object", f"secret,id=key,data={FIXED_KEY}"]
+    subprocess.run(["qemu-img", "create", "-q", "-f", format, *secret, *options, file_of(volume), "1G"], check=True)
+    return volume
+
+
+def as_attached(volume):
+    """Return the format that a hypervisor is told and the GiB that it finds, or None if it gets no connection."""
+    with contextlib.suppress(exception.InvalidVolume), mock.patch("cinder.utils.get_root_helper", return_value="env"):
+        format = nfs_driver().initialize_connection(volume, {})["data"]["format"]
+        info = subprocess.check_output(["qemu-img", "info", "--output=json", "-f", format, file_of(volume)])
+        return format, json.loads(info)["virtual-size"] // (1024 * MIB)
+    return None
+
+
+@rule
+def hypervisor_gets_the_format_of_an_encrypted_file():
+    plain = new_file(b"")
+    subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", file_of(plain), "1G"], check=True)
+
+    return (as_attached(new_encrypted_file()), as_attached(plain)[0]) == (("qcow2", 1), "raw")
+
+
+@rule
+def encrypted_clone_of_an_unpatched_cinder_attaches():
+    return as_attached(new_encrypted_file("luks")) == ("raw", 1)
+
+
+@rule
+def extension_grows_the_disk_in_an_encrypted_file():
+    volume = new_encrypted_file()
+    nfs_driver().extend_volume(volume, 2)
+
+    with file_of(volume).open("rb") as file:
+        return int.from_bytes(file.read(32)[24:]) == 2048 * MIB
+
+
+def clone_of(source, size):
+    fields = {name: source[name] for name in ("volume_type_id", "encryption_key_id")}
+    clone = new_record(size=size, admin_metadata={}, **fields)
+
+    with mock.patch("cinder.utils.get_root_helper", return_value="env"):
+        clone.update(nfs_driver().create_cloned_volume(clone, source))
+    return clone
+
+
+@rule
+def larger_clone_of_a_file_has_its_size():
+    source = new_file(b"data", status="available", attach_status="detached")
+    os.truncate(file_of(source), 1024 * MIB)
+
+    clone = clone_of(source, 2)
+    return (as_attached(clone), read(clone), file_of(clone).stat().st_mode & 0o777) == (("raw", 2), b"data", 0o660)
+
+
+@rule
+def clone_of_an_encrypted_file_keeps_its_format():
+    return [as_attached(clone_of(new_encrypted_file(), size)) for size in (1, 2)] == [("qcow2", 1), ("qcow2", 2)]
+
+
+@rule
+def listing_names_the_size_of_the_disk_in_a_file():
+    volumes = [new_encrypted_file(), new_file(b"raw"), new_file(QCOW2)]
+
+    entries = nfs_driver().get_manageable_volumes(volumes, None, 1000, 0, ["reference"], ["asc"])
+    facts = {entry["cinder_id"]: entry["extra_info"] for entry in entries}
+    expected = [{"format": "qcow2", "bytes": str(1024 * MIB)}, {"bytes": str(MIB)}, {}]
+    return [facts[volume.id] for volume in volumes] == expected
 
 
 def backup_manager():
@@ -625,6 +702,24 @@ def full_pool_refuses_backups_and_allows_deletions():
     with cluster.open_ioctx("full") as pool:
         images = [name for name in rbd.RBD().list(pool) if volume.id in name]
     return is_in_time and contents == {b"data"} and "pool is full" in refused.fail_reason and len(images) == 1
+
+
+@rule
+def volume_and_snapshot_are_deleted_from_a_full_pool():
+    driver = rbd_driver("full")
+    volume = new_record()
+    snapshot = objects.Snapshot(ADMIN, id=str(uuid.uuid4()), volume_id=volume.id, volume=volume)
+
+    with cluster.open_ioctx("full") as pool:
+        rbd.RBD().create(pool, volume.name, MIB)
+        driver.create_snapshot(snapshot)
+
+        with filled("full") as is_still_full:
+            driver.delete_snapshot(snapshot)
+            driver.delete_volume(volume)
+            is_in_time = is_still_full()
+
+        return is_in_time and volume.name not in rbd.RBD().list(pool)
 
 
 @rule
@@ -790,6 +885,7 @@ def outcomes():
 
     migration.db_sync()
     rpc.init(CONF)
+    coordination.COORDINATOR.start()
     EXPORT.mkdir()
 
     for function in RULES:
@@ -804,6 +900,8 @@ os.environ.update(
     OS_DEFAULT__BACKUP_FILE_SIZE=str(MIB),
     OS_DEFAULT__BACKUP_CEPH_CHUNK_SIZE=str(8 * MIB),
     OS_DEFAULT__STATE_PATH="/tmp",
+    OS_KEY_MANAGER__BACKEND="cinder.keymgr.conf_key_mgr.ConfKeyManager",
+    OS_KEY_MANAGER__FIXED_KEY=FIXED_KEY,
     OS_OSLO_CONCURRENCY__LOCK_PATH="/tmp",
 )
 selected = sys.argv[1:]

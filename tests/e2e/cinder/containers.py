@@ -51,7 +51,7 @@ class Container:
                 os.kill(pid, signal.SIGKILL)
 
         asyncio.run(self._delete_pod())  # a new pod starts without the growing delay of a restart
-        poll(self._has_ready_pod, what="a new pod", limit=180, interval=0.5)
+        poll(self.is_replaced, what="a new pod", limit=180, interval=0.5)
 
     def memory_mib(self):
         """The memory that the kernel cannot reclaim at a limit. A page that several processes share counts once."""
@@ -79,8 +79,10 @@ class Container:
             finished.set()
             thread.join()
 
-    def _has_ready_pod(self):
-        return any(condition(pod, "Ready")[0] == "True" for pod in asyncio.run(self._pods()))
+    def is_replaced(self):
+        """Whether another pod of the service is ready."""
+        others = [pod for pod in asyncio.run(self._pods()) if pod["metadata"]["uid"] != self.pod["metadata"]["uid"]]
+        return any(condition(pod, "Ready")[0] == "True" for pod in others)
 
     async def _pods(self):
         labels = f"cinder.openstack.c5c3.io/backend={self.name},app.kubernetes.io/component=volume"

@@ -27,8 +27,8 @@ def record(size):
     return objects.Volume(ADMIN, id=str(uuid.uuid4()), size=size, provider_location="localhost:/a", **state, **unset)
 
 
-def rbd_driver():
-    driver = load_driver("rbd.RBDDriver", rbd_pool="volumes", rbd_user="cinder", rbd_ceph_conf="/etc/ceph/ceph.conf")
+def rbd_driver(pool="volumes"):
+    driver = load_driver("rbd.RBDDriver", rbd_pool=pool, rbd_user="cinder", rbd_ceph_conf="/etc/ceph/ceph.conf")
     driver.do_setup(ADMIN)
     return driver
 

@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import aiohttp
 import pytest
 from tests.e2e.cinder.backup_model.client import add_tenant
+from tests.e2e.cinder.backup_model.fixed_sequences import run_fixed_sequence
 from tests.e2e.cinder.backup_model.model import Model
-from tests.e2e.cinder.backup_model.sequences import run_fixed_sequence
 from tests.e2e.cinder.backup_model.site import CEPH_TARGET
 from tests.e2e.cinder.deployment import BACKEND, CINDER, NFS_SERVER, PASSWORD, deployed, session
 from tests.e2e.cinder.facade import behind_facade, delegation_service, roll_out

@@ -1,8 +1,13 @@
 """Random sequences of requests on a real Cinder and Ceph. CI runs one fixed sequence in test_backends.py."""
 
 import pytest
+from tests.e2e.cinder.backup_model.fixed_sequences import (
+    run_disturbed_requests,
+    run_larger_copies,
+    run_mismatched_restores,
+)
 from tests.e2e.cinder.backup_model.model import Model
-from tests.e2e.cinder.backup_model.sequences import run_disturbed_requests, run_mismatched_restores, run_sequence
+from tests.e2e.cinder.backup_model.sequences import run_sequence
 from tests.e2e.cinder.backup_model.site import BACKENDS, CEPH_TARGET, NFS_TARGET, site, slow_down
 from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 
@@ -24,6 +29,17 @@ def test_mismatched_restores_keep_every_rule(running):
     model = Model(deployment, BACKENDS, target)
 
     run_mismatched_restores(model)
+
+    model.finish()
+
+
+def test_larger_copies_keep_every_rule(running):
+    deployment, target, _ = running
+    if target != CEPH_TARGET:
+        pytest.skip("the sequence uses no target")
+    model = Model(deployment, BACKENDS, target)
+
+    run_larger_copies(model)
 
     model.finish()
 

@@ -51,7 +51,18 @@ CONTROLS = {
         "simultaneous_backups_free_their_volume",
         "simultaneous_restores_do_not_mix",
     ],
-    "stalled-pools": ["full_pool_refuses_backups_and_allows_deletions", "waiting_for_a_pool_stops_no_other_request"],
+    "stalled-pools": [
+        "full_pool_refuses_backups_and_allows_deletions",
+        "volume_and_snapshot_are_deleted_from_a_full_pool",
+        "waiting_for_a_pool_stops_no_other_request",
+    ],
+    "nfs-formats": [
+        "hypervisor_gets_the_format_of_an_encrypted_file",
+        "encrypted_clone_of_an_unpatched_cinder_attaches",
+        "extension_grows_the_disk_in_an_encrypted_file",
+        "larger_clone_of_a_file_has_its_size",
+        "clone_of_an_encrypted_file_keeps_its_format",
+    ],
     "create-once": ["repeated_request_keeps_the_volume"],
     "finish-deletions": ["interrupted_deletion_of_a_volume_finishes", "deletion_fails_during_an_nfs_outage"],
     "free-backup-snapshots": ["volume_keeps_only_snapshots_of_existing_backups"],
@@ -151,12 +162,6 @@ def test_patched_backups_keep_every_rule(outcomes):
 @pytest.mark.parametrize("patch", CONTROLS)
 def test_rules_break_without_their_patch(outcomes, patch):
     assert outcomes("backup_faults.py", *CONTROLS[patch], without=patch) == dict.fromkeys(CONTROLS[patch], False)
-
-
-def test_unguarded_nfs_driver_still_calls_an_encrypted_file_raw(outcomes):
-    rule = "hypervisor_gets_the_format_of_an_encrypted_file"
-
-    assert outcomes("backup_faults.py", rule, without="encrypted-files") == {rule: False}
 
 
 def test_conversions_wait_for_their_turn(outcomes):

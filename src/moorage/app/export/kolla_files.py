@@ -75,9 +75,14 @@ def how_to_hide(secret: str, kolla: Kolla) -> str:
     return f"to keep it out, store it{tag} in exactly one variable of passwords.yml, and export again{when}"
 
 
+_NAMED_RELEASES = {"victoria": "2020.2", "wallaby": "2021.1", "xena": "2021.2", "yoga": "2022.1", "zed": "2022.2"}
+"""kolla-ansible has used numbers since then."""
+
+
 def release_of(current: Deployment) -> str:
     """Return a release such as 2026.1, or "" if the variables name none."""
     release = current.variable("openstack_release").text()
+    release = _NAMED_RELEASES.get(release, release)
     return release if re.match(r"\d{4}\.\d", release) else ""
 
 

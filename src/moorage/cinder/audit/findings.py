@@ -17,7 +17,7 @@ IMAGE_SMALLER = KINDS.dangerous("image-smaller", "An image is smaller than the d
 BACKUP_DATA_MISSING = KINDS.dangerous("backup-data-missing", "A backup is `available`, but its target lacks its data")
 VOLUME_NOT_ENCRYPTED = KINDS.dangerous("volume-not-encrypted", "A volume of an encrypted type holds plain data")
 IMAGE_WRONG_FORMAT = KINDS.dangerous(
-    "image-wrong-format", "An encrypted volume has the format of another kind of backend, so no hypervisor opens it"
+    "image-wrong-format", "An encrypted volume has the format of another kind of backend"
 )
 
 SCHEDULER_DOWN = KINDS.broken("scheduler-down", "No scheduler is up")

@@ -58,14 +58,10 @@ def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
         return
 
     if image.has_foreign_format:
-        message = f"it has the format {image.format}, which this backend does not serve, so no server can attach it"
-        advice = (
-            f"The data is whole. Back up volume {volume.id}, and restore that backup into a volume of the same type on"
-            f" {'an NFS' if image.store.is_ceph else 'a Ceph'} backend"
-        )
-        yield findings.IMAGE_WRONG_FORMAT.found(image.label, message, Repair(advice), volume.backend)
+        yield _wrong_format(image, volume)
 
-    size = f"{image.bytes} bytes" if image.bytes and image.bytes % GIB else f"{image.gib} GiB"
+    stored = image.bytes or image.gib * GIB
+    size = f"{stored} bytes" if stored % GIB else f"{stored // GIB} GiB"
     sizes = f"it has {size}, and the database gives volume {volume.id} {volume.size} GiB"
     if _is_larger(image, volume, has_header=volume.is_encrypted or is_plain):
         yield findings.IMAGE_LARGER.found(
@@ -73,6 +69,18 @@ def image_faults(snapshot: Snapshot, volume: Volume) -> Iterator[Finding]:
         )
     elif image.is_smaller_than(volume):
         yield findings.IMAGE_SMALLER.found(image.label, sizes, repairs.grow_image(volume, image), volume.backend)
+
+
+def _wrong_format(image: Image, volume: Volume) -> Finding:
+    if image.store.is_ceph:
+        effect = "no server can attach it"
+        step = f"Back up volume {volume.id}, and restore that backup into a volume of the same type on an NFS backend"
+    else:
+        effect = "its backups do not restore to NFS"
+        step = f"Have the owner of volume {volume.id} copy it to a new volume inside a server"
+
+    message = f"it has the format {image.format}, which belongs to another kind of backend, so {effect}"
+    return findings.IMAGE_WRONG_FORMAT.found(image.label, message, Repair(f"The data is whole. {step}"), volume.backend)
 
 
 def unchecked_sizes(snapshot: Snapshot, volumes: Iterable[Volume]) -> Iterator[Gap]:

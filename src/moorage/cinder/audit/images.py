@@ -41,6 +41,7 @@ class Image(NamedTuple):
     is_exact: bool = False
     """Whether Cinder itself would give that volume's image this name."""
     bytes: int | None = None
+    """For a qcow2 file, those of the disk in it."""
     watchers: int | None = None
     clones: int | None = None
     snapshots: int | None = None
@@ -72,9 +73,9 @@ class Image(NamedTuple):
         return self.format == ("qcow2" if self.store.is_ceph else "luks")
 
     def is_smaller_than(self, volume: Volume) -> bool:
-        """A file is not judged, because a qcow2 file grows with its data."""
-        size = self.gib * GIB if self.bytes is None else self.bytes
-        return self.store.is_ceph and size < volume.size * GIB
+        if self.bytes is not None:
+            return self.bytes < volume.size * GIB
+        return self.store.is_ceph and self.gib < volume.size  # a qcow2 file grows with its data
 
 
 @dataclass(frozen=True)

@@ -83,7 +83,7 @@ def _listable_stores(snapshot: Snapshot) -> list[Store]:
         if not _is_listable(pool):
             snapshot.gaps.append(Gap("unsupported", f"storage of {pool.name}", "only Ceph RBD can be compared"))
         elif not pool.is_ceph:
-            reason = "on NFS, only missing files and wrong formats are found"
+            reason = "on NFS, only files that are missing, too small or in the wrong format are found"
             snapshot.gaps.append(Gap("outside-api", f"sizes and unused files of {pool.name}", reason))
 
     for (fsid, name), backends in sharing.items():
@@ -152,12 +152,11 @@ def _image(store: Store, name: str, entry: JsonObject, template: str) -> Image:
 
     extra = entry.get("extra_info")
     if isinstance(extra, Mapping):
-        image = image._replace(format=extra.get("format", ""))
+        image = image._replace(format=extra.get("format", ""), bytes=int(extra["bytes"]) if "bytes" in extra else None)
     if isinstance(extra, Mapping) and "trash_id" in extra:
         return image._replace(trash_id=extra["trash_id"])
     if isinstance(extra, Mapping) and "watchers" in extra:
         return image._replace(
-            bytes=int(extra["bytes"]),
             watchers=int(extra["watchers"]),
             clones=int(extra["clones"]),
             snapshots=int(extra["snapshots"]),

@@ -204,22 +204,6 @@ PATCHES = (
         guards_data=True,
     ),
     Patch(
-        "stalled-pools",
-        "One request that waits for a full or silent Ceph pool stops the whole backup service",
-        "Only that request waits. A backup to a full pool fails, and restores and deletions succeed",
-        {
-            "backup": [
-                uses(_RBD_CLIENT, f"{_CEPH_TARGET}._connect_to_rados"),
-                pool_guards.in_native_threads(f"{ceph_backups.DRIVER_MODULE}:rbd.Image"),
-                pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rbd.Image"),
-                pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rados.Rados"),
-                pool_guards.read_without_writing,
-                wrap(f"{_CEPH_TARGET}.backup", pool_guards.back_up_unless_full),
-                wrap(f"{_CEPH_TARGET}.delete_backup", pool_guards.delete_even_if_full),
-            ]
-        },
-    ),
-    Patch(
         "create-once",
         "A request that the broker delivers twice creates its volume again, which loses the volume's data",
         "The scheduler and the volume service ignore the second request",
@@ -239,10 +223,20 @@ PATCHES = (
         },
     ),
     Patch(
-        "encrypted-files",
-        "From Cinder 28 on, a hypervisor is told that an encrypted volume on NFS is raw, although it is qcow2",
-        "The hypervisor gets the file's real format",
-        {"volume": [wrap(f"{_NFS_DRIVER}.initialize_connection", format_guards.connect_in_real_format)]},
+        "nfs-formats",
+        "On NFS, a hypervisor is told that an encrypted qcow2 file is raw, and extending it gives the guest no space."
+        " An encrypted clone cannot be attached, and a larger clone keeps the size of its source",
+        "Each of these uses the file's real format, and gives it the recorded size",
+        {
+            "volume": [
+                uses(f"{_NFS_DRIVER}._read_info_file", f"{_NFS_DRIVER}._local_path_volume_info"),
+                uses(f"{_NFS_DRIVER}._local_volume_dir", f"{_NFS_DRIVER}.get_active_image_from_info"),
+                wrap(f"{_NFS_DRIVER}.initialize_connection", format_guards.connect_in_real_format),
+                wrap(f"{_NFS_DRIVER}.extend_volume", format_guards.extend_in_real_format),
+                wrap("cinder.image.image_utils:resize_image", format_guards.resize_in_real_format),
+                wrap(f"{_NFS_DRIVER}._copy_volume_from_snapshot", format_guards.clone_unconverted),
+            ]
+        },
     ),
     Patch(
         "free-clone-sources",
@@ -255,6 +249,30 @@ PATCHES = (
         "Each backup to Ceph leaves an RBD snapshot on its volume, which keeps old data after the backup is deleted",
         "The volume's next backup removes the snapshots of deleted backups",
         {"backup": [_READS_CEPH_BACKUPS, wrap(f"{_CEPH_TARGET}._backup_rbd", ceph_backups.back_up_and_free)]},
+    ),
+    # After the other patches of deletions, so that it covers their connections too.
+    Patch(
+        "stalled-pools",
+        "One request that waits for a full or silent Ceph pool stops the whole backup service."
+        " Nothing can be deleted from a full pool",
+        "Only that request waits. A backup to a full pool fails, and restores from it and deletions succeed",
+        {
+            "volume": [
+                wrap(f"{_RBD_DRIVER}._connect_to_rados", pool_guards.connect_for_deletion),
+                wrap(f"{_RBD_DRIVER}.delete_volume", pool_guards.delete_even_if_full),
+                wrap(f"{_RBD_DRIVER}.delete_snapshot", pool_guards.delete_even_if_full),
+            ],
+            "backup": [
+                uses(_RBD_CLIENT),
+                pool_guards.in_native_threads(f"{ceph_backups.DRIVER_MODULE}:rbd.Image"),
+                pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rbd.Image"),
+                pool_guards.in_native_threads("os_brick.initiator.linuxrbd:rados.Rados"),
+                pool_guards.read_without_writing,
+                wrap(f"{_CEPH_TARGET}.backup", pool_guards.back_up_unless_full),
+                wrap(f"{_CEPH_TARGET}._connect_to_rados", pool_guards.connect_for_deletion),
+                wrap(f"{_CEPH_TARGET}.delete_backup", pool_guards.delete_even_if_full),
+            ],
+        },
     ),
     Patch(
         "limit-conversions",

@@ -1,4 +1,4 @@
-"""Keep a full or silent Ceph pool from stopping the backup service's other requests.
+"""Keep a full or silent Ceph pool from stopping other requests, and let users free space in a full one.
 
 Ceph's libraries wait for such a pool without a time limit. Even opening an image for writing waits for free space.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import errno
 import os
+from contextvars import ContextVar
 from importlib import import_module
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -24,6 +25,7 @@ else:
 
 _FULL_FORCE = 128
 """librados's flag for a write that a full pool must accept. Its Python module has no name for it."""
+_is_deleting = ContextVar("is_deleting", default=False)
 
 
 class _Threaded:
@@ -84,21 +86,24 @@ def back_up_unless_full(back_up: Function, driver: Any, backup: Any, *args: Any,
     return back_up(driver, backup, *args, **kwargs)
 
 
-def delete_even_if_full(delete: Function, driver: Any, backup: Any) -> None:
-    """Let Ceph accept the writes of a deletion on a full pool, because that is how a user frees space."""
-    connect = driver._connect_to_rados
+def delete_even_if_full(delete: Function, driver: Any, *args: Any, **kwargs: Any) -> None:
+    """Mark a request as a deletion for `connect_for_deletion`."""
+    token = _is_deleting.set(True)
+    try:
+        delete(driver, *args, **kwargs)
+    finally:
+        _is_deleting.reset(token)
 
-    def connect_even_if_full(*args: Any, **kwargs: Any) -> Any:
-        client, ioctx = connect(*args, **kwargs)
+
+def connect_for_deletion(connect: Function, driver: Any, *args: Any, **kwargs: Any) -> Any:
+    """Let Ceph accept the writes of a deletion on a full pool, because that is how a user frees space."""
+    client, ioctx = connect(driver, *args, **kwargs)
+
+    if _is_deleting.get():
         ioctx.set_osdmap_full_try()
         _create_trash(driver.rados, ioctx)
-        return client, ioctx
 
-    driver._connect_to_rados = connect_even_if_full  # each request has its own driver
-    try:
-        delete(driver, backup)
-    finally:
-        driver._connect_to_rados = connect
+    return client, ioctx
 
 
 def _create_trash(rados: Any, ioctx: Any) -> None:

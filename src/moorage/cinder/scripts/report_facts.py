@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING or __package__:
     from .deletion_guards import can_open
     from .patching import Function
-    from .size_guards import QCOW2_MAGIC
+    from .size_guards import QCOW2_HEADER, QCOW2_MAGIC
 else:
     from deletion_guards import can_open
     from patching import Function
-    from size_guards import QCOW2_MAGIC
+    from size_guards import QCOW2_HEADER, QCOW2_MAGIC
 
 GIB = 2**30
 USER_NAMESPACE = 0
@@ -92,22 +92,33 @@ def list_files(driver: Any, volumes: Any, *paging: Any) -> Any:
     ids = {volume.name: volume.id for volume in volumes}
     encrypted = {volume.name for volume in volumes if volume.encryption_key_id}
     entries = []
+    paths = {}
     for share in driver._mounted_shares:
         for file in os.scandir(driver._get_mount_point_for_share(share)):
             with contextlib.suppress(FileNotFoundError):
                 if file.is_file() and not file.name.startswith("."):
                     reason = "the NFS driver cannot adopt a file"
-                    entry = _entry(file.name, file.stat().st_size, ids.get(file.name), reason)
-                    entries.append(entry | {"extra_info": _file_facts(file.path) if file.name in encrypted else None})
+                    entries.append(_entry(file.name, file.stat().st_size, ids.get(file.name), reason))
+                    paths[file.name] = file.path
 
-    return import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *paging)
+    page = import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *paging)
+    for entry in page:
+        name = entry["reference"]["source-name"]
+        with contextlib.suppress(OSError):  # a hypervisor can take the file's ownership
+            entry["extra_info"] = _file_facts(paths[name], is_encrypted=name in encrypted)
+
+    return page
 
 
-def _file_facts(path: str) -> dict[str, str] | None:
-    """Return None if a hypervisor has taken the file's ownership."""
-    with contextlib.suppress(OSError), open(path, "rb") as file:
-        return {"format": _format_of(file.read(_MAGIC_BYTES))}
-    return None
+def _file_facts(path: str, *, is_encrypted: bool) -> dict[str, str]:
+    """Return the size of the disk in a file and its format, as far as no guest can have chosen them."""
+    with open(path, "rb") as file:
+        magic, virtual_size = QCOW2_HEADER.unpack(file.read(QCOW2_HEADER.size).ljust(QCOW2_HEADER.size, b"\0"))
+
+    size = virtual_size if magic == QCOW2_MAGIC else os.path.getsize(path)
+    if is_encrypted:
+        return {"format": _format_of(magic), "bytes": str(size)}
+    return {} if magic == QCOW2_MAGIC else {"bytes": str(size)}
 
 
 def _entry(name: str, size: int, volume_id: str | None, reason_not_safe: str) -> dict[str, Any]:

@@ -8,19 +8,15 @@ from __future__ import annotations
 
 import contextlib
 import json
-import struct
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 if TYPE_CHECKING or __package__:
     from .backup_refusals import Refusal, refuse_restore
-    from .size_guards import GIB, QCOW2_MAGIC, is_rbd
+    from .size_guards import GIB, QCOW2_HEADER, QCOW2_MAGIC, is_rbd
 else:
     from backup_refusals import Refusal, refuse_restore
-    from size_guards import GIB, QCOW2_MAGIC, is_rbd
-
-_QCOW2_HEADER = struct.Struct(">4s20xQ")
-"""The magic number and the virtual size."""
+    from size_guards import GIB, QCOW2_HEADER, QCOW2_MAGIC, is_rbd
 
 
 class Target(Protocol):
@@ -72,7 +68,7 @@ def _layout_of_backup(target: Target, backup: Any) -> Layout:
     key_id = backup.encryption_key_id or record.get("encryption_key_id")
 
     if key_id:
-        is_qcow2 = target.first_bytes(backup, _QCOW2_HEADER.size).startswith(QCOW2_MAGIC)
+        is_qcow2 = target.first_bytes(backup, QCOW2_HEADER.size).startswith(QCOW2_MAGIC)
     else:
         was_file = bool(record.get("provider_location"))
         is_qcow2 = was_file and _was_plain_qcow2(target, backup)
@@ -89,8 +85,8 @@ def _was_plain_qcow2(target: Target, backup: Any) -> bool:
         if _volume(backup.volume_id).admin_metadata.get("format") == "raw":
             return False
 
-    header = target.first_bytes(backup, _QCOW2_HEADER.size)
-    return _QCOW2_HEADER.unpack(header) == (QCOW2_MAGIC, backup.size * GIB)
+    header = target.first_bytes(backup, QCOW2_HEADER.size)
+    return QCOW2_HEADER.unpack(header) == (QCOW2_MAGIC, backup.size * GIB)
 
 
 def _volume(volume_id: str) -> Any:

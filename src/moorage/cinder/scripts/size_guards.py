@@ -11,6 +11,7 @@ from __future__ import annotations
 import logging
 import math
 import os
+import struct
 from contextvars import ContextVar
 from importlib import import_module
 from typing import IO, TYPE_CHECKING, Any, NoReturn
@@ -25,6 +26,8 @@ GIB = 2**30
 MAX_HEADER = 16 * MIB
 """The header of LUKS2. That of LUKS1 has at most 2 MiB."""
 QCOW2_MAGIC = b"QFI\xfb"
+QCOW2_HEADER = struct.Struct(">4s20xQ")
+"""The magic number and the virtual size."""
 LOG = logging.getLogger("cinder.moorage")
 _moves_raw_file = ContextVar("moves_raw_file", default=False)
 

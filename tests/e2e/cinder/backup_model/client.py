@@ -8,9 +8,14 @@ from tests.real.volumes import CLOUD
 
 GONE = "gone"
 TENANT = "tenant"
+PROJECTS = (TENANT, "admin")
 
 
 class Refused(Exception):
+    pass
+
+
+class Failed(AssertionError):
     pass
 
 
@@ -39,8 +44,9 @@ class Client:
             raise Refused(response.text)
         if response.status_code == 404 and method == "GET":
             return None
+        if not response.ok:
+            raise Failed(response.text)
 
-        assert response.ok, response.text
         return response.json() if response.content else None
 
     def create(self, kind, **fields):
@@ -53,8 +59,12 @@ class Client:
         return self.call("POST", f"/volumes/{volume}/action", {action: fields})
 
     def format_for_hypervisor(self, volume):
-        """Return the format in which Nova would open an encrypted volume."""
-        data = self.act(volume, "os-initialize_connection", connector={})["connection_info"]["data"]
+        """Return the format in which Nova would open an encrypted volume, or None if it gets no connection."""
+        try:
+            data = self.act(volume, "os-initialize_connection", connector={})["connection_info"]["data"]
+        except (Refused, Failed):
+            return None
+
         self.act(volume, "os-terminate_connection", connector={})
         return "qcow2" if data.get("format") == "qcow2" else "luks"
 
@@ -62,8 +72,8 @@ class Client:
         return [item["user_message"] for item in self.call("GET", f"/messages?resource_uuid={volume}")["messages"]]
 
     def list(self, kind):
-        """The newest comes first."""
-        return self.call("GET", f"/{kind}s/detail")[f"{kind}s"]
+        """Those of every project. The newest comes first."""
+        return self.call("GET", f"/{kind}s/detail?all_tenants=1")[f"{kind}s"]
 
     def show(self, kind, id):
         found = self.call("GET", f"/{kind}s/{id}")

@@ -2,49 +2,29 @@
 
 The rules:
 
-- A request that nothing interrupts succeeds, unless it is an incremental backup without a usable parent.
+- A request that nothing disturbs succeeds, unless it is an incremental backup without a usable parent.
 - Every backup that was `available` stays so until it is deleted, and restores with the right content.
-- The audit names whatever the storage holds beyond the available volumes and backups, and doubts no good backup.
+- The audit names whatever the storage holds beyond the available volumes and backups, and doubts nothing that is whole.
 - A deletion finishes if it is repeated, and leaves no data, even in a full pool.
 - A restore that cannot succeed leaves its destination unchanged, and gives its owner the reason.
-- An `available` volume is encrypted if its type is, and opens in the format that a hypervisor is told.
+- An `available` volume is what its record says. It has that size and its image metadata, it is encrypted if its type
+  is, and it opens in the format that a hypervisor is told.
 - An interrupted or simultaneous request ends in a state that the owner can act on.
 """
 
+import asyncio
 import contextlib
-import json
 import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 
-from tests.e2e.cinder.backup_model.client import GONE, TENANT, Client, Refused
-from tests.e2e.cinder.backup_model.storage import Storage, backend_of, checksums_of, image_of
+from tests.e2e.cinder.backup_model.audit import check_audit
+from tests.e2e.cinder.backup_model.client import GONE, PROJECTS, TENANT, Client, Refused
+from tests.e2e.cinder.backup_model.state import Backup, Snapshot, Volume
+from tests.e2e.cinder.backup_model.storage import OBJECTS, Storage, backend_of, checksums_of, image_of
 from tests.e2e.cinder.containers import BACKUP, Container
+from tests.e2e.cinder.deployment import session
 from tests.real.process import poll
-
-
-@dataclass
-class Volume:
-    backend: str
-    content: dict
-    moves: int = 0
-    encrypted_type: str | None = None
-
-    @property
-    def layout(self):
-        """A restore needs the same layout. Only an encrypted volume has another format on NFS than on Ceph."""
-        return self.encrypted_type and (self.encrypted_type, self.backend.startswith("nfs-"))
-
-
-@dataclass
-class Copy:
-    """A snapshot or a backup. A backup that has failed has no content."""
-
-    volume: str
-    content: dict | None
-    moves: int = 0
-    is_of_snapshot: bool = False
-    layout: tuple | None = None
 
 
 class Model:
@@ -54,111 +34,95 @@ class Model:
         self.deployment = deployment
         self.backends = backends
         self.target = target
-        self.api = Client(deployment, TENANT)
-        self.other_project = Client(deployment, "admin")
+        self.clients = {project: Client(deployment, project) for project in PROJECTS}
+        self.api = self.clients[TENANT]
         self.storage = Storage(deployment)
 
         self.volumes = {}
         self.snapshots = {}
         self.backups = {}
+        self.clone_sources = set()
+        """The images that may outlast their volumes, until their clones are deleted too."""
+        self.is_target_full = False
         self.violations = []
         self.kills = 0
 
         self._earlier_names = self._stored_names()
         self._earlier_volumes = {item["id"] for item in self.api.list("volume")}
-        self._named_leftovers = set()
-        self._is_target_full = False
 
     @property
     def good_backups(self):
-        return [id for id, backup in self.backups.items() if backup.content is not None]
+        return [id for id, backup in self.backups.items() if backup.is_good]
 
-    def create(self, backend, encrypted_type=None):
-        id = self._request_volume(backend, encrypted_type)
+    def create(self, backend, encrypted_type=None, *, size=1, is_bootable=False):
+        id = self._request_volume(Volume(backend, size, encrypted_type))
         assert self.api.outcome("volume", id) == "available"
+
+        if is_bootable:
+            self.volumes[id].image_metadata = {"image_id": str(uuid.uuid4()), "hw_disk_bus": "scsi"}
+            self.api.act(id, "os-set_image_metadata", metadata=self.volumes[id].image_metadata)
+            self.api.act(id, "os-set_bootable", bootable=True)
         return id
 
-    def write(self, volume, changes):
-        write = self.storage.write_encrypted if self.volumes[volume].encrypted_type else self.storage.write
-        write(self.api.show("volume", volume), changes)
-
-        merged = self.volumes[volume].content | changes
-        self.volumes[volume].content = {number: seed for number, seed in merged.items() if seed is not None}
-
-    def snapshot(self, volume):
-        id = self.api.create("snapshot", volume_id=volume)
-        assert self.api.outcome("snapshot", id) == "available"
-
-        self.snapshots[id] = Copy(volume, self.volumes[volume].content)
-        return id
-
-    def back_up(self, source, *, incremental=False, kill=False):
+    def clone(self, source, *, added_gib=0):
         """`source` is a volume or a snapshot."""
         snapshot = self.snapshots.get(source)
         volume = snapshot.volume if snapshot else source
-        content = (snapshot or self.volumes[volume]).content
-        may_fail = kill or self._is_target_full or (incremental and not self.has_usable_parent(volume))
+        state = snapshot.state if snapshot else self.volumes[volume]
+        state = state.copy(size=state.size + added_gib, project=self.volumes[volume].project, moves=0)
 
-        interrupt = self._interrupter(kill, BACKUP, self.target)
-        try:
-            id = self.api.create("backup", volume_id=volume, snapshot_id=snapshot and source, incremental=incremental)
-        except Refused as refusal:
-            self._expect(may_fail, f"backup of {source} was refused: {refusal}")
-            return None
-        interrupt("backup", id)
+        origin = {"snapshot_id" if snapshot else "source_volid": source}
+        id = self.clients[state.project].create("volume", size=state.size, **origin)
+        assert self.api.outcome("volume", id) == "available"
 
-        succeeded = self.api.outcome("backup", id) == "available"
-        self._expect(succeeded or may_fail, f"backup {id} failed: {self.api.show('backup', id)['fail_reason']}")
-        assert self.api.outcome("snapshot" if snapshot else "volume", source) == "available"
-
-        state = self.volumes[volume]
-        self.backups[id] = Copy(volume, content if succeeded else None, state.moves, bool(snapshot), state.layout)
+        self.volumes[id] = state
+        self.clone_sources.add(image_of(self.api.show("volume", volume)))
+        self._check(id, "a clone")
         return id
 
-    def back_up_simultaneously(self, volume, count=3):
-        """Cinder may refuse or fail all but one."""
-
-        def request(_):
-            with contextlib.suppress(Refused):
-                return self.api.create("backup", volume_id=volume)
-
-        with ThreadPoolExecutor(count) as pool:
-            accepted = list(filter(None, pool.map(request, range(count))))
-
+    def write(self, volume, changes):
         state = self.volumes[volume]
-        for id in accepted:
-            content = state.content if self.api.outcome("backup", id) == "available" else None
-            self.backups[id] = Copy(volume, content, state.moves, layout=state.layout)
+        write = self.storage.write_encrypted if state.encrypted_type else self.storage.write
+        write(self.api.show("volume", volume), changes)
 
-        self._expect(not set(accepted).isdisjoint(self.good_backups), f"no backup of {volume} succeeded")
-        assert self.api.outcome("volume", volume, limit=60) == "available"
+        state.content = {number: seed for number, seed in (state.content | changes).items() if seed is not None}
 
-    @contextlib.contextmanager
-    def full_target(self):
-        """The target must be a Ceph pool."""
-        with self.storage.filled(self.target):
-            self._is_target_full = True
-            yield
-            self._is_target_full = False
+    def extend(self, volume):
+        self.volumes[volume].size += 1
+        self.api.act(volume, "os-extend", new_size=self.volumes[volume].size)
 
-    def restore(self, backup, volume, *, kill=False):
-        interrupt = self._interrupter(kill, BACKUP, self.volumes[volume].backend)
-        self.api.restore(backup, volume)
-        interrupt("volume", volume)
+        assert self.api.outcome("volume", volume) == "available"
+        self._check(volume, "an extension")
 
-        self._check_restore(backup, volume, may_fail=kill)
+    def snapshot(self, volume):
+        state = self.volumes[volume]
+        id = self.clients[state.project].create("snapshot", volume_id=volume)
+        assert self.api.outcome("snapshot", id) == "available"
 
-    def restore_as_new(self, backup, backend, encrypted_type=None, *, kill=False):
-        container = kill and Container(self.deployment, BACKUP)
-        id = self._request_volume(backend, encrypted_type, backup_id=backup)
-
-        if kill:
-            poll(lambda: self.api.show("backup", backup)["status"] == "restoring", what="the restore", interval=0.1)
-            container.kill()
-            self.kills += 1
-
-        self._check_restore(backup, id, may_fail=kill)
+        self.snapshots[id] = Snapshot(volume, state.copy())
         return id
+
+    def snapshots_of(self, volume):
+        return [id for id, snapshot in self.snapshots.items() if snapshot.volume == volume]
+
+    def revert(self, volume):
+        """Cinder reverts only to the latest snapshot, and only if the volume still has its size."""
+        snapshot = self.snapshots_of(volume)[-1]
+        self.clients[self.volumes[volume].project].act(volume, "revert", snapshot_id=snapshot)
+
+        assert (self.api.outcome("volume", volume), self.api.outcome("snapshot", snapshot)) == ("available",) * 2
+        self.volumes[volume].content = self.snapshots[snapshot].state.content
+
+    def transfer(self, volume):
+        state = self.volumes[volume]
+        [receiver] = set(PROJECTS) - {state.project}
+
+        offer = self.clients[state.project].call("POST", "/volume-transfers", {"transfer": {"volume_id": volume}})
+        acceptance = {"accept": {"auth_key": offer["transfer"]["auth_key"]}}
+        self.clients[receiver].call("POST", f"/volume-transfers/{offer['transfer']['id']}/accept", acceptance)
+
+        assert self.api.outcome("volume", volume) == "available"
+        state.project = receiver
 
     def move(self, volume, backend, *, kill=False):
         state = self.volumes[volume]
@@ -174,138 +138,268 @@ class Model:
         state.backend = backend
         state.moves += 1
 
+    def back_up(self, source, *, incremental=False, kill=False):
+        """`source` is a volume or a snapshot. Either backup gets the volume's current metadata."""
+        snapshot = self.snapshots.get(source)
+        volume = snapshot.volume if snapshot else source
+        state = self.volumes[volume].copy(content=(snapshot.state if snapshot else self.volumes[volume]).content)
+        may_fail = kill or self.is_target_full or (incremental and not self.has_usable_parent(volume))
+
+        interrupt = self._interrupter(kill, BACKUP, self.target)
+        fields = {"volume_id": volume, "snapshot_id": snapshot and source, "incremental": incremental}
+        try:
+            id = self.clients[state.project].create("backup", **fields)
+        except Refused as refusal:
+            self.expect(may_fail, f"backup of {source} was refused: {refusal}")
+            return None
+        interrupt("backup", id)
+
+        succeeded = self.api.outcome("backup", id) == "available"
+        self.expect(succeeded or may_fail, f"backup {id} failed: {self.api.show('backup', id)['fail_reason']}")
+        assert self.api.outcome("snapshot" if snapshot else "volume", source) == "available"
+
+        self.backups[id] = Backup(volume, state, self.target, succeeded, is_of_snapshot=bool(snapshot))
+        return id
+
+    def back_up_simultaneously(self, volume, count=3):
+        """Cinder may refuse or fail all but one."""
+        state = self.volumes[volume].copy()
+
+        def request(_):
+            with contextlib.suppress(Refused):
+                return self.clients[state.project].create("backup", volume_id=volume)
+
+        with ThreadPoolExecutor(count) as pool:
+            accepted = list(filter(None, pool.map(request, range(count))))
+
+        for id in accepted:
+            self.backups[id] = Backup(volume, state, self.target, self.api.outcome("backup", id) == "available")
+
+        self.expect(not set(accepted).isdisjoint(self.good_backups), f"no backup of {volume} succeeded")
+        assert self.api.outcome("volume", volume, limit=60) == "available"
+
+    def has_usable_parent(self, volume):
+        """Whether any backup that Cinder could choose is usable. Ceph compares two snapshots of one RBD image."""
+        state = self.volumes[volume]
+        backups = [self.backups[id] for id in self.good_backups]
+        earlier = [item for item in backups if (item.volume, item.state.project) == (volume, state.project)]
+        if not earlier:
+            return False
+
+        # A backup of a snapshot counts as being as old as that snapshot, so Cinder can choose an earlier backup.
+        has_snapshot_backup = any(backup.is_of_snapshot for backup in earlier)
+        parents = earlier if has_snapshot_backup else earlier[-1:]
+        if any(parent.target != self.target for parent in parents):
+            return False
+
+        if self.target.startswith("nfs-"):
+            is_growing_file = state.is_file and state.encrypted_type
+            return not is_growing_file and all(parent.state.size == state.size for parent in parents)
+        return earlier[-1].state.moves == state.moves and not state.is_file and not has_snapshot_backup
+
+    def import_again(self, backup):
+        """Lose the backup's record, as an older database has, and import it from its export."""
+        owner = self.clients[self.backups[backup].state.project]
+        exported = owner.call("GET", f"/backups/{backup}/export_record")
+
+        async def forget():
+            async with session(self.deployment) as api:
+                (await api.sql())(f"DELETE FROM backups WHERE id = '{backup}'")
+
+        asyncio.run(forget())
+        owner.call("POST", "/backups/import_record", exported)
+        assert self.api.outcome("backup", backup) == "available"
+
+    def restore(self, backup, volume, *, kill=False):
+        state = self.volumes[volume]
+        if state.size < self.backups[backup].state.size:
+            self._check_too_small(backup, volume)
+            return
+
+        kill = kill and self._fits(backup, state)
+        interrupt = self._interrupter(kill, BACKUP, state.backend)
+        self.clients[state.project].restore(backup, volume)
+        interrupt("volume", volume)
+
+        self._check_restore(backup, volume, may_fail=kill)
+
+    def restore_as_new(self, backup, backend, encrypted_type=None, *, added_gib=0, kill=False):
+        source = self.backups[backup].state
+        state = Volume(backend, source.size + added_gib, encrypted_type, project=source.project)
+
+        kill = kill and self._fits(backup, state)
+        container = kill and Container(self.deployment, BACKUP)
+        id = self._request_volume(state, backup_id=backup)
+
+        def has_started():
+            return self.api.show("backup", backup)["status"] == "restoring" or self.api.has_settled("volume", id)
+
+        if kill:
+            poll(has_started, what="the restore", interval=0.1)
+            self._kill(container)
+
+        self._check_restore(backup, id, may_fail=kill)
+        return id
+
     def delete_snapshot(self, id):
         self._delete("snapshot", id)
         del self.snapshots[id]
 
     def delete_volume(self, id, *, kill=False):
-        for snapshot in [key for key, item in self.snapshots.items() if item.volume == id]:
+        for snapshot in self.snapshots_of(id):
             self.delete_snapshot(snapshot)
 
         backend = self.volumes.pop(id).backend
         image = image_of(self.api.show("volume", id))
         self._delete("volume", id, self._interrupter(kill, backend, backend))
-        self._expect(image not in self.storage.names(backend), f"deleted volume {id} keeps its image")
 
-    def delete_backup(self, id, *, from_other_project=False, kill=False):
+        is_kept = image in self.storage.names(backend) - self.clone_sources
+        self.expect(not is_kept, f"deleted volume {id} keeps its image")
+
+    def delete_backup(self, id, *, project=TENANT, kill=False):
         """Cinder may refuse a backup that has incremental ones."""
-        client = self.other_project if from_other_project else self.api
         try:
-            self._delete("backup", id, self._interrupter(kill, BACKUP, self.target), client)
+            self._delete("backup", id, self._interrupter(kill, BACKUP, self.target), project)
         except Refused as refusal:
-            self._expect(id != list(self.backups)[-1], f"the newest backup cannot be deleted: {refusal}")
+            self.expect(id != list(self.backups)[-1], f"the newest backup cannot be deleted: {refusal}")
         else:
             del self.backups[id]
 
-    def finish(self):
-        """Check every rule, and delete everything."""
-        self._check_audit()
+    def restore_and_delete_backups(self):
+        """Take the target's backups newest first, so that each must also survive the deletion of all later ones."""
+        for id, backup in reversed(list(self.backups.items())):
+            if backup.target != self.target:
+                continue
 
-        for volume, state in list(self.volumes.items()):
-            self._expect(self._has(volume, state.content), f"volume {volume} has the wrong content")
-            self.delete_volume(volume)
-
-        # Newest first, so that each backup must also survive the deletion of all later ones.
-        for backup in reversed(list(self.backups)):
-            if backup in self.good_backups:
-                encrypted_type, is_file = self.backups[backup].layout or (None, False)
-                restored = self.restore_as_new(backup, self.backends[-1 if is_file else 0], encrypted_type)
+            if backup.is_good:
+                backend = backup.state.backend if backup.state.encrypted_type else self.backends[0]
+                restored = self.restore_as_new(id, backend, backup.state.encrypted_type)
                 if restored in self.volumes:
                     self.delete_volume(restored)
-            self.delete_backup(backup)
 
-        left = self._stored_names() - self._earlier_names - self._named_leftovers
-        self._expect(not left, f"deleting everything leaves {sorted(left)}")
+            self.delete_backup(id, project=backup.state.project)
+
+    def finish(self):
+        """Check every rule, and delete everything."""
+        leftovers = check_audit(self)
+
+        for volume in list(self.volumes):
+            self._check(volume, "the sequence")
+            if volume in self.volumes:
+                self.delete_volume(volume)
+        self.restore_and_delete_backups()
+
+        # The image of a volume that needs an administrator can still need its source.
+        kept_sources = self.clone_sources if leftovers else set()
+        left = {name for _, name in self.new_names() - leftovers if name.removesuffix(".deleted") not in kept_sources}
+        self.expect(not left, f"deleting everything leaves {sorted(left)}")
         assert not self.violations, "\n".join(self.violations)
 
-    def _request_volume(self, backend, encrypted_type, **fields):
+    def new_records(self):
+        """The records of this sequence's volumes, also those that Cinder has created for a move."""
+        return {item["id"]: item for item in self.api.list("volume") if item["id"] not in self._earlier_volumes}
+
+    def new_names(self):
+        """The store and the name of each image or file that this sequence has added."""
+        return self._stored_names() - self._earlier_names
+
+    def expect(self, holds, violation):
+        if not holds:
+            print(f"  VIOLATION: {violation}")
+            self.violations.append(violation)
+
+    def _request_volume(self, state, **fields):
         """An encrypted type names no backend, so the other backends are disabled until the volume is placed."""
-        others = [f"cinder@{name}" for name in self.backends if name != backend] if encrypted_type else []
+        others = [f"cinder@{name}" for name in self.backends if name != state.backend] if state.encrypted_type else []
 
         def switch(action):
             for host in others:
                 self.api.call("PUT", f"/os-services/{action}", {"host": host, "binary": "cinder-volume"})
 
         switch("disable")
-        id = self.api.create("volume", size=1, volume_type=encrypted_type or backend, **fields)
+        fields |= {"size": state.size, "volume_type": state.encrypted_type or state.backend}
+        id = self.clients[state.project].create("volume", **fields)
         poll(lambda: self.api.show("volume", id)["os-vol-host-attr:host"], what="the placement", interval=0.2)
         switch("enable")
 
-        self.volumes[id] = Volume(backend, {}, encrypted_type=encrypted_type)
+        self.volumes[id] = state
         return id
+
+    def _is_reachable(self, backup):
+        """The Ceph user may read both pools, but the service mounts only one export."""
+        return self.backups[backup].target == self.target or not self.target.startswith("nfs-")
+
+    def _fits(self, backup, state):
+        return self._is_reachable(backup) and self.backups[backup].state.layout == state.layout
+
+    def _check_too_small(self, backup, volume):
+        with contextlib.suppress(Refused):
+            self.api.restore(backup, volume)
+            self.expect(False, f"the API restores backup {backup} into the smaller volume {volume}")
+
+        assert (self.api.outcome("volume", volume), self.api.outcome("backup", backup)) == ("available",) * 2
 
     def _check_refusal(self, backup, volume):
         status = self.api.show("volume", volume)["status"]
-        self._expect(status == "error_restoring", f"volume {volume} is {status}, although backup {backup} does not fit")
-        is_explained = any("nothing was written" in message for message in self.api.messages(volume))
-        self._expect(is_explained, f"the owner of volume {volume} gets no reason")
+        self.expect(status == "error_restoring", f"volume {volume} is {status}, although backup {backup} does not fit")
+
+        messages = self.clients[self.volumes[volume].project].messages(volume)
+        self.expect(any("nothing was written" in text for text in messages), f"volume {volume} gets no reason")
 
         self.api.act(volume, "os-reset_status", status="available")
-        if not self._has(volume, self.volumes[volume].content):
-            self._expect(False, f"a restore that cannot succeed has changed volume {volume}")
-            self.delete_volume(volume)
+        self._check(volume, "a restore that cannot succeed")
 
     def _check_restore(self, backup, volume, *, may_fail):
         succeeded = self.api.outcome("volume", volume) == "available"
         assert self.api.outcome("backup", backup) == "available"
 
-        if self.backups[backup].layout != self.volumes[volume].layout:
+        state = self.volumes[volume]
+        if not self._fits(backup, state):
             self._check_refusal(backup, volume)
             return
 
-        content = self.backups[backup].content
-        if succeeded and self._has(volume, content):
-            self.volumes[volume].content = content
+        if not succeeded:
+            self.expect(may_fail, f"available backup {backup} does not restore")
+            self.delete_volume(volume)
             return
 
-        self._expect(not succeeded, f"available backup {backup} restores with the wrong content")
-        self._expect(succeeded or may_fail, f"available backup {backup} does not restore")
-        self.delete_volume(volume)
+        # A larger plain volume can keep its data beyond the end of the backup.
+        source = self.backups[backup].state
+        beyond = {number: seed for number, seed in state.content.items() if number >= source.size * OBJECTS}
+        is_kept = beyond and not state.encrypted_type and self._holds(volume, source.content | beyond)
 
-    def _check_audit(self):
-        poll(lambda: "deleting" not in {item["status"] for item in self._own_volumes()}, what="cleanup", limit=120)
-        _, report = self.deployment.openstack.moorage("audit", "--compare-storage", "--stuck-after=1ms")
-        reported = json.dumps([(item["object"], item["message"]) for item in report["findings"]])
+        state.content = source.content | (beyond if is_kept else {})
+        state.image_metadata = source.image_metadata or state.image_metadata
+        self._check(volume, f"the restore of backup {backup}")
 
-        results = {check["id"]: check["result"] for check in report["checks"]}
-        self._expect(results.get("backups") != "not-checked", f"the audit skips the backups: {report['notSeen']}")
-        for backup in self.good_backups:
-            self._expect(backup not in reported, f"the audit doubts backup {backup}")
-
-        records = {item["id"]: item for item in self._own_volumes()}
-        in_use = {(backend_of(records[id]), image_of(records[id])) for id in self.volumes}
-        for store, name in self._stored_names() - self._earlier_names - in_use:
-            if store == self.target:
-                is_explained = name in reported or any(self._explains(id, name, reported) for id in self.backups)
-            else:
-                # The finding about an interrupted move covers its copy.
-                id = name.removeprefix("volume-")
-                moved = (records.get(id, {}).get("migration_status") or "").partition("target:")[2]
-                is_explained = (moved or id) in reported
-                if is_explained and id in records:
-                    self._named_leftovers.add((store, name))
-
-            self._expect(is_explained, f"the audit does not name {store}/{name}")
-
-    def _explains(self, backup, name, reported):
-        """On Ceph, the backups of a volume can share an image. `finish` checks that none outlasts them."""
-        may_use = backup in name or name.startswith(f"volume-{self.backups[backup].volume}.backup.")
-        return may_use and (backup in self.good_backups or backup in reported)
-
-    def has_usable_parent(self, volume):
-        """Whether any backup that Cinder could choose is usable. Ceph compares two snapshots of one RBD image."""
+    def _check(self, volume, cause):
+        """Compare a volume with the model. A wrong one is deleted, so that it causes no further violation."""
         state = self.volumes[volume]
-        earlier = [self.backups[id] for id in self.good_backups if self.backups[id].volume == volume]
-        if self.target.startswith("nfs-") or not earlier:
-            return bool(earlier)
+        record = self.api.show("volume", volume)
+        rules = {
+            "size": record["size"] == state.size,
+            "encryption": record["encrypted"] == bool(state.encrypted_type),
+            "image metadata": record.get("volume_image_metadata", {}) == state.image_metadata,
+            "boot flag": record["bootable"] == "true" or not state.image_metadata,
+            "data": self._holds(volume, state.content),
+        }
 
-        has_same_image = earlier[-1].moves == state.moves and not state.backend.startswith("nfs-")
-        return has_same_image and not any(backup.is_of_snapshot for backup in earlier)
+        if wrong := [name for name, holds in rules.items() if not holds]:
+            self.expect(False, f"after {cause}, volume {volume} has the wrong {' and '.join(wrong)}")
+            self.delete_volume(volume)
 
-    def _delete(self, kind, id, interrupt=None, client=None):
+    def _holds(self, volume, content):
+        """Whether a guest would find this content, on a disk of the recorded size."""
+        record = self.api.show("volume", volume)
+        if not self.volumes[volume].encrypted_type:
+            return self.storage.checksums(record) == checksums_of(content, record["size"])
+
+        return self.storage.decrypts_to(record, self.api.format_for_hypervisor(volume), content)
+
+    def _delete(self, kind, id, interrupt=None, project=TENANT):
         """Ceph keeps an image open for 30 seconds after its client was killed, so a deletion may need repeating."""
         for attempt in range(4):
-            (client or self.api).call("DELETE", f"/{kind}s/{id}")
+            self.clients[project].call("DELETE", f"/{kind}s/{id}")
             if interrupt and attempt == 0:
                 interrupt(kind, id)
             if self.api.outcome(kind, id) == GONE:
@@ -327,28 +421,15 @@ class Model:
                 if self.api.has_settled(kind, id):
                     return False
 
-            container.kill()
-            self.kills += 1
-            print(f"  killed the {service} service")
+            self._kill(container)
             return True
 
         return interrupt
 
-    def _has(self, volume, content):
-        record = self.api.show("volume", volume)
-        if not self.volumes[volume].encrypted_type:
-            return self.storage.checksums(record) == checksums_of(content)
-
-        return record["encrypted"] and self.storage.decrypts_to(record, self.api.format_for_hypervisor(volume), content)
-
-    def _own_volumes(self):
-        listed = self.api.call("GET", "/volumes/detail?all_tenants=1")["volumes"]
-        return [item for item in listed if item["id"] not in self._earlier_volumes]
+    def _kill(self, container):
+        container.kill()
+        self.kills += 1
+        print(f"  killed the {container.name} service")
 
     def _stored_names(self):
         return {(store, name) for store in (*self.backends, self.target) for name in self.storage.names(store)}
-
-    def _expect(self, holds, violation):
-        if not holds:
-            print(f"  VIOLATION: {violation}")
-            self.violations.append(violation)

@@ -13,6 +13,8 @@ from moorage.cinder.types.backup_backend import KIND
 BACKENDS = ("fast", "slow", "nfs-a")
 CEPH_TARGET = "backups"
 NFS_TARGET = "nfs-backups"
+OTHER_TARGETS = {CEPH_TARGET: "other-backups", NFS_TARGET: "nfs-b"}
+"""To which an administrator changes each target for a while."""
 ENCRYPTED_TYPES = ("secret", "other-secret")
 """They name no backend."""
 QUICK_STOP = {"deployment": {"terminationGracePeriodSeconds": 10}}
@@ -25,8 +27,13 @@ def site(folder, pair, target, backends=BACKENDS):
     with deployed(folder, pair=pair, volume=volume, extraConfig=FIXED_KEY) as deployment:
         asyncio.run(_attach(deployment, backends, target))
         add_tenant(deployment)
+        deployment.openstack("quota", "set", "--volumes", "-1", "--snapshots", "-1", "--backups", "-1", "admin")
         for name in ENCRYPTED_TYPES:
             deployment.openstack("volume", "type", "create", *LUKS, name)
+
+        deployment.ceph.create_pool(OTHER_TARGETS[CEPH_TARGET])
+        profiles = f"profile rbd pool={CEPH_TARGET}, profile rbd pool={OTHER_TARGETS[CEPH_TARGET]}"
+        deployment.ceph.run("ceph", "auth", "caps", "client.backup", "mon", "profile rbd", "osd", profiles)
 
         # Many copies write their zeros, and the cluster has only 20 GiB.
         deployment.ceph.run("ceph", "config", "set", "osd", "bluestore_compression_mode", "force")

@@ -4,6 +4,7 @@ import contextlib
 import errno
 import hashlib
 import json
+import math
 import os
 import random
 import re
@@ -17,8 +18,12 @@ from tests.real.process import poll
 
 OBJECT = 4 * 2**20
 """The model divides a volume as Ceph does, so that a discard removes whole objects."""
-OBJECTS = 2**30 // OBJECT
+GIB = 2**30
+OBJECTS = GIB // OBJECT
+"""In one GiB."""
 ZEROS = bytes(OBJECT)
+LUKS_PAYLOAD_OFFSET = 104
+"""Where the header has its own length, in sectors."""
 
 
 def data_of(seed):
@@ -26,9 +31,9 @@ def data_of(seed):
     return random.Random(seed).randbytes(4096)
 
 
-def checksums_of(content):
-    """`content` has the seed of each object that holds data, by its number."""
-    return {number: _checksum(data_of(seed)) for number, seed in content.items()}
+def checksums_of(content, gib):
+    """Return the bytes of a volume, and the checksum of each object that holds data."""
+    return gib * GIB, {number: _checksum(data_of(seed)) for number, seed in content.items()}
 
 
 def _checksum(data):
@@ -37,9 +42,9 @@ def _checksum(data):
     return hashlib.sha256(head if ZEROS.startswith(tail) else data).hexdigest()
 
 
-def _allocated(file):
+def _allocated(file, size):
     """Yield the number and the bytes of each object that is not a hole, without any hole at its end."""
-    for number in range(OBJECTS):
+    for number in range(size // OBJECT):
         start = number * OBJECT
         if _next_data(file, start) < start + OBJECT:
             has_tail = _next_data(file, start + 4096) < start + OBJECT
@@ -52,7 +57,7 @@ def _next_data(file, offset):
     except OSError as error:
         if error.errno != errno.ENXIO:
             raise
-        return OBJECTS * OBJECT
+        return math.inf
 
 
 def backend_of(volume):
@@ -101,14 +106,18 @@ class Storage:
 
         if not is_file:
             with path.open("rb") as file:
-                header = path.stat().st_size - OBJECTS * OBJECT
+                header = int.from_bytes(os.pread(file.fileno(), 4, LUKS_PAYLOAD_OFFSET)) * 512
                 offsets = [header + number * OBJECT for number in changes]
                 blocks = [struct.pack("<QQ", start, 4096) + os.pread(file.fileno(), 4096, start) for start in offsets]
             self._import(volume, [b"w" + block for block in blocks])
 
     def decrypts_to(self, volume, format, content):
-        """Whether qemu opens the volume in this format, and reads the content."""
-        done = self._qemu_io(self._file(volume), format, [f"read -v {number * OBJECT} 4096" for number in content])
+        """Whether qemu opens the volume in this format, and reads the content and the last object.
+
+        On Ceph, the header of a volume that has been extended takes the end of that object.
+        """
+        reads = [f"read -v {number * OBJECT} 4096" for number in content]
+        done = self._qemu_io(self._file(volume), format, [*reads, f"read {volume['size'] * GIB - OBJECT} 4096"])
         dumped = re.findall(r"^[0-9a-f]{8}:  ((?:[0-9a-f]{2} ){16})", done.stdout, re.MULTILINE)
         return done.returncode == 0 and bytes.fromhex("".join(dumped)) == b"".join(map(data_of, content.values()))
 
@@ -132,11 +141,12 @@ class Storage:
         self.deployment.ceph.run("rbd", "import-diff", diff, f"{backend_of(volume)}/{image_of(volume)}")
 
     def checksums(self, volume):
-        """Read every byte, and return the checksum of each object that holds data."""
+        """Read every byte, and return what `checksums_of` predicts."""
         path = self._file(volume)
-        assert path.stat().st_size == OBJECTS * OBJECT
+        size = path.stat().st_size
         with path.open("rb") as file:
-            return {number: _checksum(data) for number, data in _allocated(file.fileno()) if not ZEROS.startswith(data)}
+            objects = _allocated(file.fileno(), size)
+            return size, {number: _checksum(data) for number, data in objects if not ZEROS.startswith(data)}
 
     def state(self, store):
         """A value that changes when data is added or removed."""
@@ -151,7 +161,7 @@ class Storage:
     def names(self, store):
         """The images, also those in the trash, or the files."""
         if export := self._export(store):
-            return {path.name for path in export.rglob("volume*")}
+            return {path.name.removesuffix(".info") for path in export.rglob("volume*")}  # of a cloned volume
 
         trash = json.loads(self.deployment.ceph.run("rbd", "trash", "ls", "--all", "--format=json", store))
         return {*self.deployment.ceph.images(store), *(item["name"] for item in trash)}

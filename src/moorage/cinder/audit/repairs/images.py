@@ -57,9 +57,11 @@ def record_size(snapshot: Snapshot, volume: Volume, image: Image) -> Repair:
 
 @or_what_is_unknown
 def grow_image(volume: Volume, image: Image) -> Repair:
-    proof.require_located(image)
-
     advice = "Have the owner check the data, because the image may have been cut. Growing it adds only zeros"
+    if not image.store.is_ceph:
+        return Repair(f"{advice}. To grow this file, detach volume {volume.id} and extend it by 1 GiB")
+
+    proof.require_located(image)
     return Repair(advice, Action.GROW_IMAGE, rbd(image, "resize", "--size", f"{volume.size}G", image.path))
 
 
