@@ -72,7 +72,7 @@ def test_findings(only, expected):
 
 
 def test_the_guide_names_every_affected_type():
-    guide = (ROOT / "docs/delegation/heat.md").read_text()
+    guide = (ROOT / "docs/reference/delegation-services.md").read_text()
     assert [kind for kind in CALLS_KEYSTONE | DELEGATES if f"`{kind}`" not in guide] == []
 
 
