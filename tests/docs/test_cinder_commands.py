@@ -46,5 +46,5 @@ def test_page_commands_succeed(tmp_path):
 
 
 def test_guide_explains_every_service_fault():
-    page = (ROOT / "docs/guides/cinder-troubleshooting.md").read_text()
+    page = (ROOT / "docs/reference/cinder-reasons.md").read_text()
     assert set(REASONS[SERVICE_UP]) - {"ServiceUp"} <= set(re.findall(r"^\| `(\w+)`", page, re.MULTILINE))
