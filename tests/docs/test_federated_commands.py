@@ -61,12 +61,13 @@ def reader(running: FederatedMachine, tmp_path_factory: pytest.TempPathFactory) 
     trusted = folder / "ca.pem"
     trusted.write_bytes(running.authority.pem)
     variables = {"KEYSTONE": f"{running.base}/v3", "CURL_CA_BUNDLE": str(trusted), "SSL_CERT_FILE": str(trusted)}
-    issuers = {
+    places = {
+        "campus": CORP,  # The SAML guide's name for the provider. It comes first, because two addresses contain it.
         f"https://idp.example.org/realms/{ACME}": running.idp.issuer(ACME),
         f"https://idp.example.org/realms/{CORP}/protocol/saml/descriptor": running.idp.entity(CORP),
         f"https://idp.example.org/realms/{CORP}": running.idp.entity(CORP),
     }
-    return Reader(running.up, checkout, variables, issuers, ["examples/keystone-oidc", "examples/keystone-saml"])
+    return Reader(running.up, checkout, variables, places, ["examples/keystone-oidc", "examples/keystone-saml"])
 
 
 def _rewrite_example(folder: Path, documents: list[JsonObject]) -> None:

@@ -12,9 +12,6 @@ KUBERNETES_ONLY = {
 }
 KUBERNETES_SECTION = "\n## On Kubernetes\n"
 """The last section of a page that covers both modes."""
-MENTIONS = (
-    "`kubectl get secret keystone-etc -o yaml`",  # import-keystone.md: the cluster of another installer
-)
 _COMMAND = re.compile(r"(?:^\s*|[`(|;&] ?)kubectl +[-a-z].*", re.MULTILINE)
 
 
@@ -22,5 +19,5 @@ def test_one_machine_guides_have_no_kubectl_command() -> None:
     found = []
     for page in sorted({*PAGES} - KUBERNETES_ONLY):
         text = (ROOT / page).read_text().partition(KUBERNETES_SECTION)[0]
-        found += [f"{page}: {command}" for command in _COMMAND.findall(text) if not command.startswith(MENTIONS)]
+        found += [f"{page}: {command}" for command in _COMMAND.findall(text)]
     assert found == []

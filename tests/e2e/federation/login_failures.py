@@ -1,4 +1,4 @@
-"""Reproduce and undo each failure in docs/guides/cannot-log-in.md, returning what the user sees."""
+"""Reproduce and undo each failure in docs/reference/failed-logins.md, returning what the user sees."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Each row of docs/guides/cannot-log-in.md matches the responses and logs of real servers."""
+"""Each row of docs/reference/failed-logins.md matches the responses and logs of real servers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.e2e.federation import login_failures
 from tests.e2e.federation.standalone import StandaloneKeystone
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(300)]
-PAGE = Path(__file__).parents[3] / "docs" / "guides" / "cannot-log-in.md"
+PAGE = Path(__file__).parents[3] / "docs" / "reference" / "failed-logins.md"
 OF_KEYSTONE = (
     login_failures.foreign_dashboard,
     login_failures.no_rule,

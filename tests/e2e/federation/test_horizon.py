@@ -69,6 +69,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         trusted.write_bytes(authority.pem)
         files = found.files(f"{BEHIND_PROXY}{WITHOUT_NOVA}OPENSTACK_SSL_CACERT = {str(trusted)!r}\n")
         ((name, source),) = re.findall(r"```python\n# (\S+)\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+        source = source.replace("campus", CORP)
         files[f"local_settings.d/{name}"] = source.replace("https://keystone.example.org", machine.base)
         behind = stack.enter_context(horizon(folder("horizon"), found.keystone, files))
         stack.enter_context(gateway(folder("proxy"), authority, [behind], host=DASHBOARD, port=port))

@@ -22,7 +22,7 @@ from tests.real.ports import free_port
 from moorage.app.keystone.device_login import DeviceOptions, device_entry
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.e2e, pytest.mark.conformance, pytest.mark.timeout(900)]
-GUIDE = Path(__file__).parents[3] / "docs" / "guides" / "cannot-log-in.md"
+GUIDE = Path(__file__).parents[3] / "docs" / "reference" / "failed-logins.md"
 
 
 @dataclass
