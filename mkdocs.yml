@@ -55,6 +55,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/keystone-existing-database.md
       - guides/switch-operators.md
   - Keystone:
+      - guides/keystone-settings.md
       - guides/active-directory.md
       - guides/saml.md
       - guides/horizon.md
@@ -86,6 +87,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/spire.md
           - delegation/horizon.md
           - delegation/integrate-a-service.md
+          - delegation/act-for-a-user.md
       - Clusters and CI jobs:
           - delegation/clusters.md
           - delegation/ci.md
@@ -111,6 +113,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/target-clusters.md
   - Reference:
       - reference/commands.md
+      - reference/command-line.md
       - reference/reasons.md
       - reference/troubleshooting.md
       - reference/installation.md
@@ -141,14 +144,21 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - Systems:
           - reference/keystone-operations.md
           - reference/ldap.md
+          - reference/federation.md
           - reference/providers.md
+          - reference/horizon.md
+          - reference/failed-logins.md
           - reference/when-access-ends.md
           - reference/cinder-setup.md
           - reference/cinder-operations.md
+          - reference/cinder-backups.md
           - reference/cinder-patches.md
           - reference/cinder-status.md
+          - reference/cinder-reasons.md
           - reference/pocketid.md
           - reference/existing-cloud.md
+          - reference/existing-federation.md
+          - reference/import.md
           - reference/audit.md
           - reference/state.md
           - reference/offboard.md
@@ -159,15 +169,22 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - delegation/security.md
           - delegation/api.md
           - delegation/compatibility.md
+          - reference/delegation-apis.md
+          - reference/delegation-services.md
+          - reference/delegation-workloads.md
+          - reference/delegation-operations.md
+          - reference/delegation-storage.md
           - reference/delegation-commands.md
           - reference/delegation-configuration.md
           - reference/delegation-endpoints.md
       - Operations:
+          - reference/health.md
           - reference/keystone-checks.md
           - reference/provider-probes.md
           - reference/metrics.md
           - reference/alerts.md
           - reference/kubernetes.md
+          - reference/gitops.md
           - reference/machine-operations.md
           - reference/one-machine.md
           - reference/node-events.md

@@ -1,11 +1,11 @@
-"""Write a service's `catalogue.json` and `option_types.json`: the options that it and its libraries register.
+"""Write a service's `catalogue.json`, `option_types.json` and `policy_names.json`: its options and policy rules.
 
 Run it with the interpreter of an environment that holds the service, not with Moorage's:
 
     python tools/option_catalog.py keystone    # after: pip install keystone==30.0.0
     python tools/option_catalog.py cinder      # after: pip install cinder==29.0.0 google-api-python-client
 
-A run replaces only the entries of the installed version.
+A run replaces only the options of the installed version, and adds its rules to those of the others.
 """
 
 from __future__ import annotations
@@ -22,6 +22,8 @@ from keystoneauth1 import loading  # from the service's environment
 from oslo_config import generator, types
 
 SOURCE = Path(__file__).parents[1] / "src" / "moorage"
+FOLDERS = {"keystone": SOURCE / "keystone" / "service", "cinder": SOURCE / "cinder"}
+POLICY_MODULES = {"keystone": "keystone.common.policies", "cinder": "cinder.policies"}
 COMMON = ["oslo.concurrency", "oslo.db", "oslo.log", "oslo.messaging", "oslo.middleware", "oslo.policy", "osprofiler"]
 KEYSTONE = ["keystone", "oslo.cache", *COMMON]
 CINDER = [
@@ -133,16 +135,29 @@ def write(path: Path, content: dict[str, Any]) -> None:
     path.write_text(json.dumps(stored | content, sort_keys=True, default=sorted))
 
 
+def add_policy_names(service: str) -> None:
+    """Include the former names of rules, which oslo.policy still follows."""
+    rules = list(import_module(POLICY_MODULES[service]).list_rules())
+    found = {rule.name for rule in rules} | {rule.deprecated_rule.name for rule in rules if rule.deprecated_rule}
+
+    path = FOLDERS[service] / "policy_names.json"
+    stored = json.loads(path.read_text()) if path.exists() else []
+    path.write_text(json.dumps(sorted({*stored, *found}), indent=0) + "\n")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="Write a service's option catalog.")
     parser.add_argument("service", choices=["keystone", "cinder"])
     service = parser.parse_args().service
     major = version(service).partition(".")[0]
+    folder = FOLDERS[service]
+    add_policy_names(service)
+
     if service == "keystone":
-        folder, found = SOURCE / "keystone" / "service", options(KEYSTONE)
+        found = options(KEYSTONE)
         write(folder / "catalogue.json", {major: names(found)})
     else:
-        folder, found = SOURCE / "cinder", cinder_options()
+        found = cinder_options()
         write(folder / "catalogue.json", {version(service): names(found)})
         found |= driver_options(found)
     write(folder / "option_types.json", {major: option_types(found)})

@@ -1,7 +1,7 @@
 """Generate the index of reasons.
 
 A reason is explained either in a table of the manual that has a column "Reason" or "Event", or in NOTES. The index
-finds such tables on any page and links to them, so a table can move.
+finds such tables on any page, copies the reason's row and links to it, so a table can move.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from itertools import groupby
 from pathlib import Path
+from typing import NamedTuple
 
 import yaml
 
@@ -28,8 +29,8 @@ _INTRODUCTION = """\
 A *reason* is the single word, such as `GroupNotFound`, with which Moorage says why a resource is in its state.
 `moorage status` and `moorage tree` print each reason with a message, which has the details of your case.
 
-This index lists the reasons of conditions, events, health checks and held changes. Each entry explains its reason, or
-links to the table that does. If there are several links, choose the one for your resource or command. The page of each
+This index lists the reasons of conditions, events, health checks and held changes. Each entry gives the meaning and
+the fix. Most end with a link to their context. If an entry has several, choose the one for your resource or command. The page of each
 kind lists which of its conditions can have which reasons. The audits have [their own findings](audit.md).
 Some reasons that commands print are here too, such as the conflicts of an export.
 """
@@ -39,6 +40,16 @@ _CODE_BLOCK = re.compile(r"(?ms)^ *```.*?^ *```")
 _HEADING_OR_TABLE = re.compile(r"(?m)^#+ (.+)|((?:^\|.*\n)+)")
 _NAME = re.compile(r"(?:^|, )`?([A-Z]+[a-z][A-Za-z0-9]*)`?(?=$|,| \()")
 """A reason in a cell such as "`BaseDNNotFound`, `SearchFailed`" or "DeletionBlocked (Ready is True)"."""
+_CELL_BORDER = re.compile(r"(?<!\\)\|")
+_RELATIVE_LINK = re.compile(r"\]\((?!\w+:)([^)#]*)(#[^)]*)?\)")
+_PROSE_COLUMNS = re.compile(r"(?i)meaning|cause|fix|what|do\b|action|next")
+"""The cells of any other column, such as Health, need their heading."""
+
+
+class Row(NamedTuple):
+    reason: str
+    text: str
+    link: str
 
 
 def page(generated: Mapping[str, str]) -> str:
@@ -62,17 +73,18 @@ def declared_reasons() -> set[str]:
 
 
 def index(required: set[str], manual: Mapping[str, str], notes: Mapping[str, str]) -> str:
-    links = defaultdict(list)
+    rows = defaultdict(list)
     for path, text in sorted(manual.items()):
-        for reason, link in dict.fromkeys(_table_links(path, text)):
-            links[reason].append(link)
+        for row in _rows_of_page(path, text):
+            rows[row.reason].append(row)
 
     entries = {reason: text for reasons, text in notes.items() for reason in reasons.split(", ")}
-    repeated = sorted((entries.keys() & links.keys()) - _SHARED)
-    faults = [f"{name} has a row in {links[name][0]}; remove it from {NOTES}" for name in repeated]
+    repeated = sorted((entries.keys() & rows.keys()) - _SHARED)
+    faults = [f"{name} has a row in {rows[name][0].link}; remove it from {NOTES}" for name in repeated]
 
-    for reason, found in links.items():
-        entries[reason] = "<br>".join([entries[reason], *found] if reason in entries else found)
+    for reason, found in rows.items():
+        copies = [f"{row.text} See {row.link}." for row in found]
+        entries[reason] = "<br><br>".join([entries[reason], *copies] if reason in entries else copies)
 
     faults += [f"{name} is not explained; add it to {NOTES}" for name in sorted(required - entries.keys())]
     if faults:
@@ -85,13 +97,13 @@ def index(required: set[str], manual: Mapping[str, str], notes: Mapping[str, str
     return "\n".join(lines)
 
 
-def _table_links(path: str, text: str) -> Iterator[tuple[str, str]]:
-    """Yield each reason that has a row on this page, with a link to its section."""
+def _rows_of_page(path: str, text: str) -> Iterator[Row]:
+    """Yield the row of each reason on this page, with a link to its section."""
     target = posixpath.relpath(path, posixpath.dirname(PAGE))
     title = link = ""
     for heading, table in _HEADING_OR_TABLE.findall(_CODE_BLOCK.sub("", text)):
         if table:
-            yield from ((reason, link) for reason in _reasons_in(table))
+            yield from (Row(reason, _with_links_from_index(row, target), link) for reason, row in _rows_of_table(table))
         elif title:
             anchor = re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
             link = f"[{title}: {heading}]({target}#{anchor})"
@@ -100,10 +112,29 @@ def _table_links(path: str, text: str) -> Iterator[tuple[str, str]]:
             link = f"[{title}]({target})"
 
 
-def _reasons_in(table: str) -> Iterator[str]:
-    header, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in table.splitlines())
+def _rows_of_table(table: str) -> Iterator[tuple[str, str]]:
+    """Yield each reason, with the other cells of its row as sentences."""
+    header, _, *rows = ([cell.strip() for cell in _CELL_BORDER.split(line)[1:-1]] for line in table.splitlines())
 
     # A last column "Reason" gives a rationale, not a name.
     for column, label in enumerate(header[:-1]):
-        if label in ("Reason", "Event"):
-            yield from (reason for row in rows for reason in _NAME.findall(row[column]))
+        if label not in ("Reason", "Event"):
+            continue
+
+        for row in rows:
+            cells = [cell for position, cell in enumerate(zip(header, row, strict=True)) if position != column]
+            prose = [text for heading, text in cells if _PROSE_COLUMNS.search(heading)]
+            facts = [f"{heading}: {text}" for heading, text in cells if text and not _PROSE_COLUMNS.search(heading)]
+
+            sentences = " ".join(f"{text.removesuffix('.')}." for text in (*prose, *facts) if text)
+            yield from ((reason, sentences) for reason in _NAME.findall(row[column]))
+
+
+def _with_links_from_index(text: str, page: str) -> str:
+    """Rewrite the links of a text from `page`, whose path is relative to the index."""
+
+    def rewrite(link: re.Match[str]) -> str:
+        file = posixpath.normpath(posixpath.join(posixpath.dirname(page), link[1])) if link[1] else page
+        return f"]({file}{link[2] or ''})"
+
+    return _RELATIVE_LINK.sub(rewrite, text)

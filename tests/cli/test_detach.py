@@ -206,6 +206,25 @@ async def test_machine_is_restored_after_its_directory_is_lost(data, moorage):
 
 
 @pytest.mark.e2e
+async def test_machine_is_restored_after_its_directory_is_moved_aside(data, moorage):
+    moorage("up", "--detach", "--data", data)
+    await start_pod(data)
+    container = read_running(*live_runs(*data.glob("node/pods/*")))
+    assert moorage("backup", "backup.tar.gz", "--data", data).returncode == 0
+    moved = data.rename(data.with_name("moved"))
+    assert moorage("restore", "backup.tar.gz", "--data", data).returncode == 0
+
+    refused = moorage("up", "--detach", "--data", data)
+    stopped = moorage("down", "--data", moved)
+
+    assert f"`moorage down --data {moved}`" in " ".join(refused.stderr.split())
+    assert stopped.stdout == f"stopped {moved}\n"
+    assert not alive(container.pid, container.ticks)
+    assert moorage("up", "--detach", "--data", data).returncode == 0
+    assert moorage("get", "pod", "survivor", "-n", "default", "--kubeconfig", data / "kubeconfig").returncode == 0
+
+
+@pytest.mark.e2e
 async def test_down_stops_the_pods_of_a_killed_machine(data, moorage):
     moorage("up", "--detach", "--data", data)
     await start_pod(data)

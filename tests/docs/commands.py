@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from itertools import pairwise
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
@@ -53,6 +52,8 @@ ONE_MACHINE_PATH = tuple(
     for name in ("tutorial", "one-machine", "keystone", "ldap", "oidc", "roles", "not-ready", "backup")
 )
 """Pages that build up one cloud, which test_path.py runs in this order."""
+SETTINGS = "docs/guides/keystone-settings.md"
+"""It continues from the directory of that path."""
 FIRST_PAGES = (
     "docs/guides/install.md",
     "README.md",
@@ -84,13 +85,6 @@ def fences(page: str, heading: str = "") -> list[tuple[str, str]]:
 def blocks(page: str, heading: str = "", language: str = "bash") -> list[str]:
     """The fenced blocks of a page or a section, exactly as a reader would paste them."""
     return [block for found, block in fences(page, heading) if found == language]
-
-
-def steps(page: str) -> Iterator[tuple[str, str]]:
-    """Each bash block of a page, with the output that the next block shows, if any."""
-    for (language, block), (following, output) in pairwise([*fences(page), ("", "")]):
-        if language == "bash":
-            yield block, output if following == "text" else ""
 
 
 def missing_lines(shown: str, output: str) -> list[str]:

@@ -17,7 +17,7 @@ from tests.real.wheels import user_environment
 from moorage.apiserver.patch import merge_patch
 from moorage.node.images.store import default_cache
 
-EXIT_STATUSES = {r"^error:|^next: check|cannot log in \(": 1, "CUTS ACCESS": 4}
+EXIT_STATUSES = {r"^error:|^next: check|cannot log in \(|not authorized": 1, "CUTS ACCESS": 4}
 """For a command whose output on the page has this pattern. Every other command must succeed."""
 AS_BOB = (
     "--os-username bob --os-password bob-password --os-user-domain-name corp"
@@ -57,9 +57,9 @@ class Newcomer:
     browsers: dict[str, Callable[[str], str]] = field(default_factory=dict)
     """For each command that prints a link, a function that opens it and returns the page to paste."""
 
-    def follow(self, page, language="bash"):
+    def follow(self, page, language="bash", heading=""):
         """Yield each block after it has run, so that the caller can do the page's manual steps."""
-        for (kind, block), (following, text) in pairwise([*fences(page), ("", "")]):
+        for (kind, block), (following, text) in pairwise([*fences(page, heading), ("", "")]):
             if kind == "yaml":
                 apply_edit(self.home, self._localized(block))
             elif kind == language:

@@ -20,6 +20,7 @@ from tests.docs.commands import (
     PAGES,
     POCKETID,
     POCKETID_KEYSTONE,
+    SETTINGS,
     commands,
 )
 from tests.docs.reader import Reader, copy
@@ -32,7 +33,7 @@ from moorage.core.meta import JsonObject
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-NEED_OTHER_SERVERS = {*FEDERATED, *POCKETID, *POCKETID_KEYSTONE, *DEPLOYED, *CINDER, *FIRST_PAGES, KUBERNETES}
+NEED_OTHER_SERVERS = {*FEDERATED, *POCKETID, *POCKETID_KEYSTONE, *DEPLOYED, *CINDER, *FIRST_PAGES, KUBERNETES, SETTINGS}
 
 
 @pytest.fixture(scope="module")

@@ -1,15 +1,20 @@
 """The manual's first section is enough to set up, review, repair and restore a cloud, and shows real output."""
 
 import asyncio
+import base64
 import json
 import shutil
 import ssl
+import time
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 import requests
-from tests.docs.commands import ONE_MACHINE_PATH, blocks
-from tests.docs.newcomer import Newcomer, act_for_bob
+from cryptography.hazmat.primitives.hashes import SHA1
+from cryptography.hazmat.primitives.twofactor.totp import TOTP
+from tests.docs.commands import ONE_MACHINE_PATH, SETTINGS, blocks
+from tests.docs.newcomer import AS_BOB, Newcomer, act_for_bob
 from tests.e2e.federation.browser import Browser
 from tests.e2e.federation.federated_keystone import DASHBOARD, REDIRECT
 from tests.e2e.sign_on.cloud import GATEWAY
@@ -26,7 +31,8 @@ SUBJECT = "5f0c1b9e"
 
 @pytest.fixture
 def directory(tmp_path):
-    with slapd(tmp_path / "directory", Path(__file__).with_name("directory.ldif"), "dc=example,dc=org") as server:
+    tree = Path(__file__).with_name("directory.ldif")
+    with slapd(tmp_path / "directory", tree, "dc=example,dc=org", settings="moduleload memberof\n") as server:
         yield server
 
 
@@ -84,10 +90,43 @@ def test_from_the_tutorial_to_a_restore(reader, directory):
         for block in reader.follow(page):
             act_for_bob(reader, directory, after=block)
 
+    for block in reader.follow("docs/guides/offboard.md", "shell", "A directory user"):
+        act_for_bob(reader, directory, after=block)
+
     # Both kinds of user log in to the restored machine.
     reader.run(blocks("docs/guides/ldap.md", "4. Log in")[-1])
     reader.run(blocks("docs/guides/oidc.md", "5. Log in from the command line")[-1])
     assert list(reader.home.glob("exported/**/_9999_moorage.py"))
+
+
+def test_changes_of_settings_reach_real_logins(reader):
+    port = free_port()
+    reader.addresses |= {"keystone=5000": f"keystone={port}", "127.0.0.1:5000": f"127.0.0.1:{port}"}
+    reader.addresses["--password-prompt"] = "--password erin-password"
+    reader.answers |= {f"--os-username {name}": f"--os-password {name}-password" for name in ("carol", "erin")}
+    openstack = "OS_CLOUD= OS_CLIENT_CONFIG_FILE=/dev/null openstack --os-auth-url http://127.0.0.1:5000/v3"
+
+    for page in ("tutorial", "keystone", "ldap"):
+        if page == "keystone":  # the tutorial has stopped the machine
+            reader.run(blocks("docs/guides/one-machine.md", "Start and stop")[0])
+        list(reader.follow(f"docs/guides/{page}.md"))
+    credential = json.loads(reader.run(f"{openstack} {AS_BOB} application credential create script -f json"))
+
+    for block in reader.follow(SETTINGS):
+        if "credential create --type totp" in block:
+            secret = base64.b32decode((reader.home / "erin.totp").read_text().strip())
+            reader.addresses["123456"] = TOTP(secret, 6, SHA1(), 30).generate(time.time()).decode()
+
+    # The credential from before these changes still logs in, and gets the new lifetime.
+    credential = {name.lower(): value for name, value in credential.items()}
+    login = (
+        f"--os-application-credential-id={credential['id']} --os-application-credential-secret={credential['secret']}"
+    )
+    expires = reader.run(f"{openstack} --os-auth-type v3applicationcredential {login} token issue -f value -c expires")
+    assert datetime.fromisoformat(expires.split()[-1]) - datetime.now(UTC) > timedelta(hours=7)
+
+    for user in ("erin --os-user-domain-name Default", "carol --os-user-domain-name corp"):
+        assert "refused" in reader.run(f"{openstack} --os-username {user} token issue || echo refused")
 
 
 def test_directory_on_an_existing_cloud(reader, tmp_path):

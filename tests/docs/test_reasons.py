@@ -94,7 +94,22 @@ def test_no_reason_has_two_notes() -> None:
 
 def test_index_links_to_a_table_on_any_page() -> None:
     text = index({"PoolFull", "ExportFull"}, {"docs/new/storage.md": TABLE}, {})
-    assert "| `ExportFull` | [Storage: It is down](../new/storage.md#it-is-down) |" in text
+    assert "| `ExportFull` | Add space. See [Storage: It is down](../new/storage.md#it-is-down). |" in text
+
+
+def test_copied_row_keeps_its_links_and_names_its_other_columns() -> None:
+    table = "# Storage\n\n| Reason | Health | Fix |\n|---|---|---|\n| `PoolFull` | Failing | [Add](#a) or [move](b.md#c) |\n"
+
+    text = index(set(), {"docs/new/storage.md": table}, {})
+
+    assert "[Add](../new/storage.md#a) or [move](../new/b.md#c). Health: Failing." in text
+
+
+def test_no_entry_is_only_a_link() -> None:
+    entries = re.findall(r"(?m)^\| `(\w+)` \| (.*) \|$", (ROOT / "docs/reference/reasons.md").read_text())
+
+    assert entries
+    assert [name for name, text in entries if re.search(r"(^|<br>) *(See )?\[[^]]*\]\([^)]*\)\.?($|<br>)", text)] == []
 
 
 def test_a_mention_is_no_explanation() -> None:

@@ -2,9 +2,11 @@
 
 import re
 import sys
+from itertools import pairwise
 
 import pytest
-from tests.docs.commands import FIRST_PAGES, missing_lines, steps
+from tests.docs.commands import FIRST_PAGES, fences, missing_lines
+from tests.docs.newcomer import apply_edit
 from tests.docs.reader import fill_in_directory
 from tests.real.directory import slapd
 from tests.real.ordinary_user import ordinary_user
@@ -61,8 +63,14 @@ def user(request, wheels):
 
 def read(user, page, port):
     """Run a page's blocks, check the output that it shows, and yield each block with its real output."""
-    for block, shown in steps(page):
+    for (language, block), (following, text) in pairwise([*fences(page), ("", "")]):
         script = block.replace("5000", str(port))
+        if language == "yaml":
+            apply_edit(user.home, script)
+        if language != "bash":
+            continue
+
+        shown = text if following == "text" else ""
         output = user.run(script, status=1 if SHOWS_A_FAULT.search(shown) else 0)
 
         assert missing_lines(shown.replace("127.0.0.1:5000", f"127.0.0.1:{port}"), output) == [], f"{page}\n{output}"

@@ -150,7 +150,7 @@ def test_pages(shells, release, tmp_path):
     def journey(shell):
         shell.paste(f"export PATH=$PATH:{clients}")
 
-        with slapd(shell.home / "directory", entries, "dc=example,dc=org") as corp:
+        with slapd(shell.home / "directory", entries, "dc=example,dc=org", settings="moduleload memberof\n") as corp:
             use_directory(shell, corp)
             try:
                 for page in pages:

@@ -3,6 +3,7 @@
 import json
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from types import SimpleNamespace
 
 import pytest
 from aiohttp import web
@@ -13,8 +14,10 @@ from tests.keystone.external.harness import CLOUDS, LOOPBACK, NAMESPACE
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import Result, health_of
 from moorage.core.meta import Key
+from moorage.core.published import PUBLISHED
 from moorage.http.sessions import Sessions
 from moorage.keystone.service import KIND, checks
+from moorage.keystone.service.probed_settings import url_probe
 from moorage.kube.resources import DEPLOYMENTS, JOBS
 from moorage.openstack.identity.client import Tokens
 from moorage.openstack.public_endpoint import public_endpoint_probe
@@ -74,6 +77,37 @@ async def test_server_errors_fail_until_they_stop(env):
 
     env.cloud.failures.clear()
     assert await verdict(env) == ("Working", "ChecksPass")
+
+
+@pytest.mark.parametrize(
+    ("rule", "expected", "is_parsed"),
+    [("role:admin or (role:reader", "Failing", False), ("!", "Failing", True), ("rule:service_role", "Unknown", True)],
+)
+async def test_refused_token_validation_is_not_working(env, rule, expected, is_parsed):
+    env.cloud.fail("GET /v3/auth/tokens", 403, times=-1)
+    await env.edit("keystone", KIND.resource, policyOverrides={"rules": {"identity:validate_token": rule}})
+
+    assert await verdict(env) == (expected, "TokenValidationRefused")
+    conditions = (await env.get("keystone", KIND.resource))["status"]["conditions"]
+    assert ("InvalidPolicyRule" not in {item["reason"] for item in conditions}) == is_parsed
+
+
+@pytest.mark.parametrize(
+    ("local", "suffix", "expected"),
+    [
+        (True, "/old/v3", Result.PASSED),
+        (False, "/old/v3", Result.UNREACHABLE),
+        (True, "@127.0.0.1:1/v3", Result.FAILED),
+    ],
+)
+async def test_only_a_machines_published_port_passes_the_address_guard(proxy, local, suffix, expected):
+    service = {"metadata": {"annotations": {PUBLISHED: f"5000={proxy.url.removeprefix('http://')}"}}}
+
+    async with Sessions() as http:
+        ctx = SimpleNamespace(http=http, local=local, cache=SimpleNamespace(list=lambda _type: [service]))
+        check = await url_probe(ctx, "PublicEndpoint", proxy.url + suffix, True).run()
+
+    assert check.result is expected
 
 
 async def test_refused_password_is_sent_once_under_a_lockout_policy(env):

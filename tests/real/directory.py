@@ -77,6 +77,7 @@ def slapd(
     *,
     host: str = "127.0.0.1",
     ca_name: str = Authority.name,
+    settings: str = "",
 ) -> Iterator[Directory]:
     """Serve the tree of an LDIF file; raises DirectoryMissing with the package that is needed."""
     if not SLAPD.exists():
@@ -85,7 +86,7 @@ def slapd(
     directory = Directory(folder, suffix, free_port(host), free_port(host), host=host, authority=Authority(ca_name))
     directory.authority.issue(folder, "slapd", ("127.0.0.1", "localhost", "directory.test"))
     (folder / "ca.crt").write_bytes(directory.authority.pem)
-    directory.load(ldif, TLS.format(folder=folder))
+    directory.load(ldif, TLS.format(folder=folder) + settings)
     try:
         directory.start()
         yield directory

@@ -14,11 +14,11 @@ from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import Cinder
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key
+from moorage.core.published import published_address
 from moorage.keystone.types.service import Keystone
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
 from moorage.kube.resources import SECRETS, SERVICES
-from moorage.node.network.publish import published_address
 
 CLOUD = "moorage"
 _OVERRIDES = {"identity": "identity_endpoint_override", "block-storage": "block_storage_endpoint_override"}

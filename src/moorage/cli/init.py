@@ -81,7 +81,7 @@ _MODES: Final = {
 @click.option("--name-claim", metavar="NAME", help="The one with the user's name. Default: a guess.")
 @click.option("--groups-claim", metavar="NAME", help="The one with the user's groups. Default: a guess.")
 @click.option("--group", "groups", multiple=True, metavar="NAME", help="Give this group a role. Repeatable.")
-@click.option("--project", metavar="NAME", help="Existing project on which the groups get the role.")
+@click.option("--project", metavar="NAME", help="Project on which the groups get the role. Moorage does not create it.")
 @click.option("--project-domain", metavar="NAME", help="Domain of that project. Default: the backend's domain.")
 @click.option("--role", metavar="NAME", help="Role of the groups. Default: member.")
 @click.option("--public-url", metavar="URL", help="Address of a new Keystone for browsers. Enables single sign-on.")
@@ -160,10 +160,12 @@ def command(
     if not given and _EXAMPLE_ADDRESS.search(text):
         unfinished.append("the example addresses")
     edit = f"Replace {' and '.join(unfinished)}" if unfinished else "Review it"
-    click.echo(f"{edit}, then {_next_step(destination, out)}", err=True)
+    new_project = "" if given.get("project_domain") else given.get("project", "")
+    click.echo(f"{edit}, then {_next_step(destination, out, new_project)}", err=True)
 
 
-def _next_step(destination: Destination, out: Path) -> str:
+def _next_step(destination: Destination, out: Path, new_project: str) -> str:
+    """`new_project` is in the backend's own domain, so it can be created only after the first apply."""
     from moorage.app.starters.parents import find_parent
 
     folder = shlex.quote(str(out))
@@ -179,7 +181,18 @@ def _next_step(destination: Destination, out: Path) -> str:
         return f"run: moorage apply {folder} --os-cloud CLOUD --state {state} --out files"
     if destination.starter in ("nfs", "rbd") and find_parent(out, ("ExternalKeystone",), None).deployed_by:
         return f"run: {export}"
-    return f"run: moorage apply --wait -f {out / destination.file_name}"
+
+    file = shlex.quote(str(out / destination.file_name))
+    if not new_project:
+        return f"run: moorage apply --wait -f {file}"
+
+    steps = (
+        f"moorage apply -f {file}",
+        f"moorage wait KeystoneIdentityBackend {destination.name} -n {destination.namespace} --for DomainReady",
+        f"openstack project create --or-show --domain {destination.name} {shlex.quote(new_project)}",
+        f"moorage apply --wait -f {file}",
+    )
+    return "\n  ".join(("run:", *steps))
 
 
 def _check_options(context: click.Context, starter: str, given: dict[str, Any]) -> None:

@@ -64,14 +64,15 @@ class Progress:
 
     def _repeat(self, advice: str = "") -> None:
         elapsed = time.monotonic() - self.started
-        self._print(f" ({format_age(elapsed)})" if elapsed >= 1 else "")
+        self._print(f" ({format_age(elapsed)})" if elapsed >= 1 else "", is_overdue=elapsed >= _REPEAT_SECONDS)
         if advice and not self.quiet:
             print_note(advice)
         self._timer = asyncio.get_running_loop().call_later(_REPEAT_SECONDS, self._repeat, self.late_advice)
 
-    def _print(self, suffix: str = "") -> None:
-        """The notice of a pending edit is printed once."""
+    def _print(self, suffix: str = "", *, is_overdue: bool = False) -> None:
+        """Print the line. The notice of a pending edit appears once, if the wait outlasts an ordinary rollout."""
         brief = without_notice(self.message)
+        shows_notice = is_overdue and not self.has_shown_notice and brief != self.message
         if not self.quiet:
-            print_prose(printable(brief if self.has_shown_notice else self.message) + suffix)
-        self.has_shown_notice |= brief != self.message
+            print_prose(printable(self.message if shows_notice else brief) + suffix)
+        self.has_shown_notice |= shows_notice

@@ -5,7 +5,6 @@ Rules for deployment blocks take a field path, because a service may have severa
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final
@@ -330,12 +329,6 @@ def check_policy(overrides: PolicyOverrides | None) -> Iterator[FieldError]:
             yield invalid("spec.policyOverrides.rules", name, "a rule needs a name")
         if not rule.strip():
             yield invalid(path, rule, 'a rule needs a value; "!" denies and "@" allows always')
-
-
-def policy_warnings(overrides: PolicyOverrides | None) -> Iterator[str]:
-    for name, rule in sorted(((overrides.rules_ if overrides else None) or {}).items()):
-        if "@" in (part.strip("() ") for part in re.split(r"\s+or\s+", rule, flags=re.IGNORECASE)):
-            yield f'spec.policyOverrides.rules[{name}]: "@" allows every user of any project; require a role instead'
 
 
 def _has_control_characters(text: str) -> bool:

@@ -131,12 +131,14 @@ class FieldError(NamedTuple):
         path: a path such as `spec.groups[0].name`, or "" for the whole object.
         detail: an optional explanation.
         value: the offending value, or NO_VALUE.
+        hint: what to write instead. It is no part of the message, which is the same as that of Kubernetes.
     """
 
     path: str
     type: ErrorType
     detail: str = ""
     value: Any = NO_VALUE
+    hint: str = ""
 
     @property
     def body(self) -> str:

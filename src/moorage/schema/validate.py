@@ -65,6 +65,23 @@ def _check(node: Node, value: Any, old: Any, path: Path, found: Findings) -> Non
         _check_junctors(node, value, path, found)
 
 
+def _how_to_write(node: Node, given: type) -> str:
+    """Suggest the YAML for a value that has another type than its field."""
+    is_single_value = given not in (dict, list)
+
+    if node.type == "string":
+        return "put the value in quotes" if is_single_value else "write one value, as text"
+    if node.type == "array":
+        return "write a list, with `- ` before each item"
+    if node.type == "object" and "name" in node.properties:
+        return "write a mapping, such as {name: NAME}"
+    if node.type == "object":
+        return "write a mapping of names to values"
+    if node.type == "boolean":
+        return "write true or false, without quotes"
+    return "write a number, without quotes" if given is str else ""
+
+
 def _check_type(node: Node, value: Any, path: Path, found: Findings) -> None:
     """Report a type mismatch. If the schema has a format, the message names it and uses Go's numeric types."""
     kind = type(value)
@@ -76,7 +93,8 @@ def _check_type(node: Node, value: Any, path: Path, found: Findings) -> None:
         expected = node.format
         got = _GO_NAMES.get(kind, "")
     where = path_text(path)
-    found.errors.append(type_invalid(where, got, f'{where} in body must be of type {expected}: "{got}"'))
+    error = type_invalid(where, got, f'{where} in body must be of type {expected}: "{got}"')
+    found.errors.append(error._replace(hint=_how_to_write(node, kind)))
     if kind is float and node.type == "integer" and not node.format:
         text = f"Checked value must be of type integer (default format) in {where}"
         found.errors.append(invalid("", "", text))

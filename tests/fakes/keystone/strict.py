@@ -66,6 +66,7 @@ class StubKeystone:
         app = web.Application(middlewares=[self._recorded])
         app.router.add_get("/v3", _version)
         app.router.add_post("/v3/auth/tokens", self._login)
+        app.router.add_get("/v3/auth/tokens", self._validate)
         app.router.add_delete("/v3/auth/tokens", self._revoke)
         app.router.add_get("/v3/domains", self._list)
         app.router.add_post("/v3/domains", self._create)
@@ -141,6 +142,13 @@ class StubKeystone:
             self.accepted.append((request.method, request.path_qs, body))
         self.after(f"{request.method} {request.path}")
         return response
+
+    async def _validate(self, request: web.Request) -> web.Response:
+        if request.headers.get("X-Auth-Token") not in self.tokens:
+            return error(401, "The request you have made requires authentication.")
+        if request.headers.get("X-Subject-Token") not in self.tokens:
+            return error(404, "Could not recognize Fernet token")
+        return web.json_response({"token": {}})
 
     async def _login(self, request: web.Request) -> web.Response:
         user = (await request.json())["auth"]["identity"]["password"]["user"]

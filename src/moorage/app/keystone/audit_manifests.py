@@ -52,6 +52,8 @@ def build_manifests(
         )
     for obj in (*secrets, keystone):
         notes += [f"fill in: {obj['kind']} {obj['metadata']['name']}: {path}: {text}" for path, text in unfilled(obj)]
+    if secrets:
+        notes.append(f"note: only an operator needs {key.name}.secrets.yaml; to apply with --os-cloud, delete it")
     for label, result in results.items():
         for kind, lines in (("note", result.notes), ("not imported", result.left_out), ("fill in", to_fill_in(result))):
             notes += [f"{label}: {kind}: {line}" for line in lines]

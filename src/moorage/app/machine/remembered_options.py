@@ -15,6 +15,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 from moorage.core.errors import StorageError
 from moorage.core.meta import JsonObject, annotations_of, key_of
+from moorage.core.published import PUBLISHED
 from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited, write_if_changed
 
 OptionValues: TypeAlias = dict[str, list[str]]
@@ -108,8 +109,6 @@ def _encode(machine: str, options: OptionValues) -> bytes:
 
 def earlier_options(services: Iterable[JsonObject]) -> str:
     """Return the `--publish` options that the Services' annotations show. These survive a backup and an upgrade."""
-    from moorage.node.network.publish import PUBLISHED  # too slow to import for `moorage up --help`
-
     options = []
     for service in services:
         entries = annotations_of(service).get(PUBLISHED, "")

@@ -16,6 +16,7 @@ import click
 
 from moorage import cinder, keystone
 from moorage.apiserver import Server
+from moorage.app.machine.address_claim import claim_addresses
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
 from moorage.app.machine.older_units import record_inheritable
@@ -38,7 +39,6 @@ from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.node.images.recipe import load
 from moorage.node.images.store import Recipe
-from moorage.node.network.addresses import SERVICES, claim
 from moorage.node.network.publish import Publication
 from moorage.node.node import Node
 from moorage.node.options import NodeOptions
@@ -175,7 +175,7 @@ class _Handler:
 @contextlib.asynccontextmanager
 async def _server(options: UpOptions, kubeconfig: Path, handlers: _Handlers) -> AsyncIterator[Server]:
     paths = [path for admission in ADMISSIONS for path in (admission.mutate_path, admission.validate_path)]
-    addresses = claim(SERVICES, options.data / "node" / "services", keep=True)
+    addresses = claim_addresses(options.data)
     server = Server(
         options.data,
         port=options.port,

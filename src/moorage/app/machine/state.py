@@ -51,13 +51,32 @@ def running_machines(data: Path) -> dict[int, Path]:
     return {pid: lock for lock in locks if (pid := holder_of(lock, State.RUNNING)) is not None}
 
 
-def _deleted_locks(data: Path) -> Iterator[Path]:
-    target = f"{data.resolve() / LOCK} (deleted)"
+def other_machines() -> Iterator[tuple[int, Path]]:
+    """Yield the PID and the current data directory of each other machine that this user can see."""
+    for descriptor, target in _open_locks():
+        pid = int(descriptor.parents[1].name)
+        if Path(target).name == LOCK and pid != os.getpid() and _is_held_by(pid, descriptor):
+            yield pid, Path(target).parent
+
+
+def _is_held_by(pid: int, lock: Path) -> bool:
+    with contextlib.suppress(OSError):  # another program's file of that name may be of any kind
+        return lock.is_file() and holder_of(lock, State.RUNNING) == pid
+    return False
+
+
+def _deleted_locks(data: Path) -> list[Path]:
+    return [descriptor for descriptor, target in _open_locks() if target == f"{data.resolve() / LOCK} (deleted)"]
+
+
+def _open_locks() -> Iterator[tuple[Path, str]]:
+    """Yield each descriptor of a lock file with its path, except in containers, where a path names another file."""
     for descriptor in map(Path, glob.iglob("/proc/[0-9]*/fd/*")):
         with contextlib.suppress(OSError):  # the process closed it, or belongs to another user
-            # In a container, the same path names another directory.
-            if os.readlink(descriptor) == target and (descriptor.parents[1] / "root").samefile("/"):
-                yield descriptor
+            target = os.readlink(descriptor)
+            is_lock = target.removesuffix(" (deleted)").endswith(f"/{LOCK}")
+            if is_lock and (descriptor.parents[1] / "root").samefile("/"):
+                yield descriptor, target
 
 
 def holder_of(lock: Path, state: State) -> int | None:

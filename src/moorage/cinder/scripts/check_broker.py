@@ -19,7 +19,7 @@ from oslo_config import cfg
 
 ATTEMPTS = 20
 TOPIC = "cinder-scheduler"
-GUIDE = 'see "Switch to quorum queues" in the guide "Connect Cinder to RabbitMQ"'
+GUIDE = 'see "Switch to quorum queues" in the guide "Connect Cinder to other services"'
 
 
 class Unreachable(Exception):

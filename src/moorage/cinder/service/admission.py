@@ -16,6 +16,7 @@ from moorage.core.names import dns1035_label
 from moorage.core.spelling import did_you_mean
 from moorage.core.urls import url_fault, without_user
 from moorage.openstack import validation
+from moorage.openstack.policy import override_warnings
 from moorage.openstack.releases import release_of_tag
 from moorage.openstack.types import Deployment
 from moorage.schema.fielderror import FieldError, forbidden, invalid
@@ -143,7 +144,7 @@ def _check_text(cinder: Cinder) -> Iterator[Finding]:
     for logger in spec.logging.per_logger_levels or ():
         yield from validation.check_single_line("spec.logging.perLoggerLevels", logger)
     yield from validation.check_policy(spec.policy_overrides)
-    yield from validation.policy_warnings(spec.policy_overrides)
+    yield from override_warnings(KIND.kind, spec.policy_overrides)
 
 
 def _check_workloads(cinder: Cinder) -> Iterator[Finding]:

@@ -28,7 +28,7 @@ from moorage.openstack.identity.requests import Caller
 from moorage.openstack.identity.tokens import Login, Tokens
 from moorage.openstack.jobs import job_state
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB
-from moorage.openstack.public_endpoint import public_endpoint_probe
+from moorage.openstack.public_endpoint import is_published, public_endpoint_probe
 from moorage.openstack.trial.connection import Connection
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
@@ -95,8 +95,9 @@ def _public_probe(ctx: ReconcileContext, state: CinderState) -> Probe:
     """Only the root serves the versions without a token. A route may cover just /v3, so only a failure there counts."""
     url = state.cinder.public_endpoint
     base = re.sub(r"/v3(/.*)?$", "", url)
-    root = public_endpoint_probe(ctx.http, base, settled=False)
-    versioned = public_endpoint_probe(ctx.http, f"{base}/v3", settled=_is_settled(state))
+    published = is_published(ctx, base, PROFILE.port)
+    root = public_endpoint_probe(ctx.http, base, settled=False, published=published)
+    versioned = public_endpoint_probe(ctx.http, f"{base}/v3", settled=_is_settled(state), published=published)
 
     async def run() -> Check:
         check = await root.run()

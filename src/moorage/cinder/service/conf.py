@@ -12,6 +12,7 @@ from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.openstack import oslo
 from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters
+from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
 from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
@@ -19,6 +20,7 @@ from . import delegation, queues
 
 Sections = dict[str, dict[str, str]]
 AUTHTOKEN: Final = "keystone_authtoken"
+_SCHEDULER_FILTERS: Final = ("AvailabilityZoneFilter", "CapacityFilter", "CapabilitiesFilter")
 _HEARTBEAT_SECONDS: Final = "15"
 """A sender leaves a hanging broker after this time, and a consumer after twice that. Requests time out after 60."""
 
@@ -68,6 +70,18 @@ def overridden(cinder: Cinder) -> tuple[str, ...]:
         *oslo.matching_options(applied, lambda section, key: key in owned.get(section, ())),
         *ignored_options(extra),
     )
+
+
+def own_lists(cinder: Cinder) -> list[OwnList]:
+    """List the options whose value in extraConfig replaces a list. The scheduler's filters are Cinder's defaults."""
+    ours = _owned_sections(cinder)
+    misplaced = "volumes can land on a backend of another type or zone, or on a full one"
+
+    return [
+        OwnList("DEFAULT", "scheduler_default_filters", _SCHEDULER_FILTERS, misplaced),
+        rendered_list(ours, "DEFAULT", "default_log_levels", LOUDER_LOG),
+        rendered_list(ours, AUTHTOKEN, "memcached_servers", UNUSED_CACHE),
+    ]
 
 
 def broker_ca_file(messaging: Messaging) -> str | None:

@@ -12,10 +12,13 @@ from moorage.cinder.types.service import Cinder
 from moorage.cinder.validation import OPTION_NAME
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
+from moorage.openstack.option_lists import dropped_entries
 from moorage.openstack.option_types import FALSE_WORDS
 from moorage.openstack.options import check_option, config_map_warnings, is_stored
 from moorage.schema.fielderror import forbidden, invalid
 from moorage.schema.review import Finding
+
+from .conf import own_lists
 
 _SECTION: Final = re.compile(r"[A-Za-z0-9_.-]+")
 _USE_SERVICE_USER: Final = "is a secret; use spec.serviceUser.secretRef"
@@ -51,6 +54,8 @@ def check(cinder: Cinder, old: JsonObject | None = None) -> Iterator[Finding]:
             continue
         for key, value in sorted(values.items()):
             yield from _check_option(cinder, section, key, value, old)
+
+    yield from dropped_entries(config, own_lists(cinder))
     if config and not catalog.release_known(cinder):
         yield "spec.extraConfig: the options of this release are not known, so their names were not checked against it"
 

@@ -20,6 +20,7 @@ from moorage.core.health import Check, health_status
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome
 from moorage.core.secret_data import SecretFault
+from moorage.openstack import policy
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
@@ -83,7 +84,7 @@ REASONS: Final = {
     ),
     "DBPurgeReady": ("DBPurgeScheduled", "DBPurgeSuspended", "DBPurgeJobFailed", *_REFUSED),
     **OPTIONAL,
-    EXTRA_CONFIG: ("NoOwnedKeysOverridden", "OwnedKeysOverridden"),
+    EXTRA_CONFIG: ("NoOwnedKeysOverridden", "OwnedKeysOverridden", policy.INVALID_RULE),
     "Ready": ("AllReady", "NotAllReady"),
 }  # fmt: skip
 """All reasons by condition type, for the generated reference."""
@@ -138,6 +139,9 @@ def _own_backup(state: CinderState) -> Iterator[Check]:
 
 
 def _extra_config(state: CinderState) -> Condition:
+    rules = policy.rendered_rules(state.rendered.config.data) if isinstance(state.rendered, SharedObjects) else {}
+    if why := policy.unparseable_message(rules):
+        return false(EXTRA_CONFIG, policy.INVALID_RULE, why)
     if found := overridden(state.cinder):
         return false(EXTRA_CONFIG, "OwnedKeysOverridden", f"extraConfig overrides {', '.join(found)}")
     return true(EXTRA_CONFIG, "NoOwnedKeysOverridden")

@@ -11,6 +11,7 @@ from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters, is_mysql
+from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
 from moorage.openstack.options import Sections, allowed, ignored_options, unreadable_message
 from moorage.openstack.oslo import (
     LOGGING_FILE,
@@ -193,6 +194,25 @@ def owned(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str]]:
         "database": {"max_retries": "-1", "connection_recycle_time": str(recycle_seconds), "connection": NO_DATABASE},
         **(_federation(keystone, facts.federation, facts.running) if facts.federation else {}),
     }
+
+
+def own_lists(keystone: Keystone) -> list[OwnList]:
+    """List the options whose value in extraConfig replaces a list. Admission does not know the backends."""
+    ours = owned(keystone, ConfigInputs())
+    logging = {"DEFAULT": logging_options(PROFILE, _logging(keystone))}
+
+    methods = _auth_methods(keystone, FederationConfig({}), "")
+    unneeded = {"external", "oauth1"}
+    if keystone.spec.federation is None:
+        methods.remove("openid")
+        unneeded.add("mapped")
+
+    return [
+        OwnList("auth", "methods", methods, "everyone who logs in that way is refused", unneeded),
+        rendered_list(logging, "DEFAULT", "default_log_levels", LOUDER_LOG),
+        rendered_list(ours, "cache", "memcache_servers", UNUSED_CACHE),
+        rendered_list(ours, "memcache", "servers", UNUSED_CACHE),
+    ]
 
 
 def _logging(keystone: Keystone) -> Logging:

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 from moorage.core.urls import url_fault
-from moorage.keystone.types.service import PUBLIC_ENDPOINT_READY
+from moorage.keystone.types.service import PROFILE, PUBLIC_ENDPOINT_READY
 from moorage.openstack import public_endpoint
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.probes import Probe
@@ -46,9 +46,10 @@ class ProbedSetting:
     is_monitored: bool = False
 
 
-def url_probe(ctx: ReconcileContext, name: str, url: str, is_declared: bool) -> Probe:
-    """Request Keystone's version document."""
-    return public_endpoint.public_endpoint_probe(ctx.http, url, settled=is_declared, name=name)
+def url_probe(ctx: ReconcileContext, name: str, url: str, is_settled: bool) -> Probe:
+    """Request Keystone's version document. With `is_settled`, a 404 is a definite error."""
+    published = public_endpoint.is_published(ctx, url, PROFILE.port)
+    return public_endpoint.public_endpoint_probe(ctx.http, url, settled=is_settled, name=name, published=published)
 
 
 def _public_endpoints(inputs: Inputs) -> Values | None:

@@ -13,6 +13,7 @@ from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome
 from moorage.keystone.types.service import MAX_CAUSE_LENGTH, MAX_SKIPPED
+from moorage.openstack import policy
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
@@ -76,7 +77,7 @@ REASONS: Final = {
         "PushSecretNotSynced", *features.WRITE_REASONS,
     ),
     **_PROBED,
-    EXTRA_CONFIG: ("ExtraConfigHealthy", "OwnedKeyOverridden", "UnknownOption"),
+    EXTRA_CONFIG: ("ExtraConfigHealthy", "OwnedKeyOverridden", "UnknownOption", policy.INVALID_RULE),
     "Ready": ("AllReady", "NotAllReady"),
 }  # fmt: skip
 """All reasons by condition type, for the generated reference."""
@@ -140,7 +141,10 @@ def _fallback(state: KeystoneState, type_: str) -> Condition | None:
 
 
 def _extra_config(state: KeystoneState) -> Condition:
-    """Report overridden and unknown options. This does not affect Ready."""
+    """Report unparseable policy rules, and overridden and unknown options. This does not affect Ready."""
+    if why := policy.unparseable_message(state.policy_rules):
+        return false(EXTRA_CONFIG, policy.INVALID_RULE, why)
+
     overrides = state.desired.overridden
     unknown = unknown_options(state.keystone)
     if overrides:

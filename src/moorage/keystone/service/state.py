@@ -16,9 +16,11 @@ from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
 from moorage.openstack.kinds import CONFIG_MAP, JOB
+from moorage.openstack.policy import rendered_rules
 from moorage.openstack.scripts.access_change import AccessChange
 from moorage.openstack.trial.database import is_move
 from moorage.openstack.trial.results import Results
+from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Refusal, Remove
 from moorage.runtime.spec import Event
 
@@ -77,6 +79,11 @@ class KeystoneState:
     @property
     def key(self) -> Key:
         return self.inputs.keystone.key
+
+    @property
+    def policy_rules(self) -> Mapping[str, str]:
+        config = self.desired.config
+        return rendered_rules(config.data) if isinstance(config, Bundle) else {}
 
     @property
     def name(self) -> str:

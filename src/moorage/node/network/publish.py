@@ -9,10 +9,10 @@ from ipaddress import ip_address
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
+from moorage.core.published import PUBLISHED as PUBLISHED
+from moorage.core.published import published_address as published_address
 from moorage.node.network.services import tcp_ports
 
-PUBLISHED = "moorage.internal/published"
-"""The Service annotation that lists `PORT=ADDRESS:PORT` entries, separated by commas."""
 _NAME = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
 _FORM = re.compile(
     rf"(?P<namespace>{_NAME})/(?P<name>{_NAME})(?::(?P<service_port>{_NAME}))?"
@@ -74,14 +74,3 @@ def annotation(service: JsonObject, publications: Iterable[Publication]) -> str 
     """Return the value of `PUBLISHED` for a Service and its publications."""
     entries = [f"{port}={item.address}" for item in publications if (port := item.port_of(service))]
     return ",".join(entries) or None
-
-
-def published_address(service: JsonObject, port: int) -> str | None:
-    """Return the `ADDRESS:PORT` at which this host reaches a published port. A wildcard becomes loopback."""
-    for entry in (service["metadata"].get("annotations") or {}).get(PUBLISHED, "").split(","):
-        number, _, address = entry.partition("=")
-        if number == str(port):
-            host, _, host_port = address.rpartition(":")
-            reachable = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}.get(host, host)  # noqa: S104 - nothing is bound here
-            return f"{reachable}:{host_port}"
-    return None

@@ -17,6 +17,7 @@ import structlog
 
 from moorage.core.errors import ExternalError
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.published import PUBLISHED
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import ENDPOINTS, PODS, SERVICES
 from moorage.node.api import Api
@@ -24,7 +25,7 @@ from moorage.node.controllers.loop import Controller
 from moorage.node.network.affinity import Affinity
 from moorage.node.network.forward import Backend, Forwarder
 from moorage.node.network.names import address_of, service_lines
-from moorage.node.network.publish import PUBLISHED, Publication, annotation
+from moorage.node.network.publish import Publication, annotation
 from moorage.node.network.services import (
     backends,
     backends_of_endpoints,

@@ -235,7 +235,7 @@ def _admit(
         warnings += verdict.warnings
 
     for error in errors:
-        report("error", error.path, str(error.cause()["reason"]), error.message)
+        report("error", error.path, str(error.cause()["reason"]), error.message + (error.hint and f"; {error.hint}"))
     for warning in warnings:
         report("warning", path_of(warning), "Warning", warning)
 

@@ -1,0 +1,19 @@
+"""The host addresses on which one-machine mode publishes a Service."""
+
+from __future__ import annotations
+
+from .meta import JsonObject
+
+PUBLISHED = "moorage.internal/published"
+"""The Service annotation that lists `PORT=ADDRESS:PORT` entries, separated by commas."""
+
+
+def published_address(service: JsonObject, port: int) -> str | None:
+    """Return the `ADDRESS:PORT` at which this host reaches a published port. A wildcard becomes loopback."""
+    for entry in (service["metadata"].get("annotations") or {}).get(PUBLISHED, "").split(","):
+        number, _, address = entry.partition("=")
+        if number == str(port):
+            host, _, host_port = address.rpartition(":")
+            reachable = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}.get(host, host)  # noqa: S104 - nothing is bound here
+            return f"{reachable}:{host_port}"
+    return None
