@@ -42,7 +42,7 @@ _NAME = re.compile(r"(?:^|, )`?([A-Z]+[a-z][A-Za-z0-9]*)`?(?=$|,| \()")
 """A reason in a cell such as "`BaseDNNotFound`, `SearchFailed`" or "DeletionBlocked (Ready is True)"."""
 _CELL_BORDER = re.compile(r"(?<!\\)\|")
 _RELATIVE_LINK = re.compile(r"\]\((?!\w+:)([^)#]*)(#[^)]*)?\)")
-_PROSE_COLUMNS = re.compile(r"(?i)meaning|cause|fix|what|do\b|action|next")
+_PROSE_COLUMNS = re.compile(r"(?i)meaning|cause|fix|what|result")
 """The cells of any other column, such as Health, need their heading."""
 
 
@@ -123,10 +123,11 @@ def _rows_of_table(table: str) -> Iterator[tuple[str, str]]:
 
         for row in rows:
             cells = [cell for position, cell in enumerate(zip(header, row, strict=True)) if position != column]
-            prose = [text for heading, text in cells if _PROSE_COLUMNS.search(heading)]
-            facts = [f"{heading}: {text}" for heading, text in cells if text and not _PROSE_COLUMNS.search(heading)]
+            parts = [
+                text if _PROSE_COLUMNS.search(heading) else f"{heading}: {text}" for heading, text in cells if text
+            ]
 
-            sentences = " ".join(f"{text.removesuffix('.')}." for text in (*prose, *facts) if text)
+            sentences = " ".join(f"{part.removesuffix('.')}." for part in parts)
             yield from ((reason, sentences) for reason in _NAME.findall(row[column]))
 
 

@@ -102,7 +102,7 @@ def test_copied_row_keeps_its_links_and_names_its_other_columns() -> None:
 
     text = index(set(), {"docs/new/storage.md": table}, {})
 
-    assert "[Add](../new/storage.md#a) or [move](../new/b.md#c). Health: Failing." in text
+    assert "Health: Failing. [Add](../new/storage.md#a) or [move](../new/b.md#c)." in text
 
 
 def test_no_entry_is_only_a_link() -> None:
