@@ -635,6 +635,16 @@ def interrupted_restores_fail_their_new_volumes():
 
 
 @rule
+def owner_can_repeat_an_interrupted_deletion():
+    backup = back_up(ceph(), new_volume(**encrypted(new_type())))
+    backup.status = "deleting"
+    backup.save()
+
+    backup_manager()._cleanup_one_backup(ADMIN, backup)
+    return objects.Backup.get_by_id(ADMIN, backup.id).status == "error"
+
+
+@rule
 def simultaneous_backups_free_their_volume():
     manager = backup_manager()
     service = manager.driver_name

@@ -48,6 +48,7 @@ CONTROLS = {
     ],
     "finish-backups": [
         "interrupted_restores_fail_their_new_volumes",
+        "owner_can_repeat_an_interrupted_deletion",
         "simultaneous_backups_free_their_volume",
         "simultaneous_restores_do_not_mix",
     ],

@@ -189,14 +189,16 @@ PATCHES = (
     ),
     Patch(
         "finish-backups",
-        "An interrupted restore leaves a new volume `creating`, simultaneous backups leave their volume `backing-up`,"
-        " and simultaneous restores into one volume mix their data",
-        "The new volume fails, the backed-up volume gets its status back, and the second restore fails",
+        "An interruption leaves a new volume `creating`, or an encrypted backup `error_deleting`. Simultaneous backups"
+        " leave their volume `backing-up`, and simultaneous restores into one volume mix their data",
+        "The owner can delete the volume or the backup, the backed-up volume gets its status back, and the second"
+        " restore fails",
         {
             "backup": [
                 wrap(f"{_BACKUP_MANAGER}.create_backup", request_guards.back_up_and_release),
                 wrap(f"{_BACKUP_MANAGER}.continue_backup", request_guards.back_up_and_release),
                 wrap(f"{_BACKUP_MANAGER}.restore_backup", request_guards.restore_in_turn),
+                wrap(f"{_BACKUP_MANAGER}._cleanup_one_backup", request_guards.clean_up_deletion),
                 wrap(f"{_BACKUP_MANAGER}._cleanup_one_volume", request_guards.clean_up_new_volume),
                 wrap(f"{_BACKUP_MANAGER}._cleanup_incomplete_backup_operations", request_guards.clean_up_every_restore),
             ]

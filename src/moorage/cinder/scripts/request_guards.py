@@ -83,3 +83,16 @@ def clean_up_new_volume(clean_up: Function, manager: Any, ctxt: Any, volume_id: 
 
     _update_if(volume_id, {"status": "error_restoring"}, status="creating")
     _release(volume_id)
+
+
+def clean_up_deletion(clean_up: Function, manager: Any, ctxt: Any, backup: Any) -> None:
+    """Let the owner repeat the interrupted deletion of an encrypted backup, which the service cannot resume.
+
+    Cinder would leave it `error_deleting`, in which only an administrator can delete it.
+    """
+    was_deleting = backup.status == "deleting"
+    clean_up(manager, ctxt, backup)
+
+    if was_deleting and backup.status == "error_deleting":
+        backup.update({"status": "error", "fail_reason": "the backup service restarted; repeat the deletion"})
+        backup.save()
