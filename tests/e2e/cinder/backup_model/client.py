@@ -83,5 +83,5 @@ class Client:
         return self.show(kind, id)["status"].startswith(("available", "error", GONE))
 
     def outcome(self, kind, id, limit=300):
-        poll(lambda: self.has_settled(kind, id), what=f"{kind} {id} settles", limit=limit, interval=0.5)
+        poll(lambda: self.has_settled(kind, id), what=f"{kind} {id} settles", limit=limit, interval=1)
         return self.show(kind, id)["status"]

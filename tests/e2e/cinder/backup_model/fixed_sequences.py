@@ -58,3 +58,25 @@ def run_larger_copies(model):
 
             model.clone(volume, added_gib=1)
             model.extend(volume)
+
+
+def run_chain_through_changes(model):
+    """Continue one chain across a revert, an extension, an import and a restore, and start one from a clone."""
+    volume = model.create(model.backends[0], is_bootable=True)
+    model.write(volume, {0: "kept", 1: "reverted to"})
+    model.snapshot(volume)
+    model.write(volume, {0: None, 1: "reverted", 2: "reverted"})
+    full = model.back_up(volume)
+
+    model.revert(volume)
+    model.import_again(model.back_up(volume, incremental=True))
+
+    clone = model.clone(volume)
+    model.back_up(clone)
+    model.write(clone, {0: None})
+    model.back_up(clone, incremental=True)
+
+    model.restore(full, volume)
+    model.extend(volume)
+    model.write(volume, {OBJECTS: "added"})
+    model.back_up(volume, incremental=True)
