@@ -30,7 +30,6 @@ def running(request, tmp_path_factory):
     ("running", "sequence"),
     [(name, sequence) for name, sequences in SEQUENCES.items() for sequence in sequences],
     indirect=["running"],
-    scope="module",
 )
 def test_sequence_keeps_every_rule(running, sequence):
     deployment, target = running
