@@ -10,12 +10,6 @@ from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 SITES = {"ceph16": (DEFAULT, CEPH_TARGET), "nfs": (DEFAULT, NFS_TARGET), "ceph20": (CURRENT, CEPH_TARGET)}
 """The releases and the backup target."""
-SEQUENCES = {
-    "ceph16": [*range(12), "mismatched_restores", "disturbed_requests", "larger_copies", "chain_through_changes"],
-    "nfs": [*range(20, 26), "mismatched_restores"],
-    "ceph20": [*range(30, 42), "chain_through_changes"],
-}
-"""The seeds and the fixed sequences of each site. NFS gets fewer, because each of its backups reads a whole volume."""
 
 
 @pytest.fixture(scope="module")
@@ -26,12 +20,29 @@ def running(request, tmp_path_factory):
         yield deployment, target
 
 
+@pytest.mark.parametrize("running", ["ceph16"], indirect=True)
 @pytest.mark.parametrize(
-    ("running", "sequence"),
-    [(name, sequence) for name, sequences in SEQUENCES.items() for sequence in sequences],
-    indirect=["running"],
+    "sequence", [*range(12), "mismatched_restores", "disturbed_requests", "larger_copies", "chain_through_changes"]
 )
-def test_sequence_keeps_every_rule(running, sequence):
+def test_ceph_16_keeps_every_rule(running, sequence):
+    check(running, sequence)
+
+
+@pytest.mark.parametrize("running", ["nfs"], indirect=True)
+@pytest.mark.parametrize("sequence", [*range(20, 26), "mismatched_restores"])
+def test_nfs_target_keeps_every_rule(running, sequence):
+    """It gets fewer sequences, because each of its backups reads a whole volume."""
+    check(running, sequence)
+
+
+@pytest.mark.parametrize("running", ["ceph20"], indirect=True)
+@pytest.mark.parametrize("sequence", [*range(30, 42), "chain_through_changes"])
+def test_ceph_20_keeps_every_rule(running, sequence):
+    check(running, sequence)
+
+
+def check(running, sequence):
+    """Run the random sequence of a seed, or the fixed one of a name."""
     deployment, target = running
     model = Model(deployment, BACKENDS, target)
 
