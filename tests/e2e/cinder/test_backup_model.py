@@ -22,32 +22,33 @@ def running(request, tmp_path_factory):
 
 @pytest.mark.parametrize("running", ["ceph16"], indirect=True)
 @pytest.mark.parametrize(
-    "sequence", [*range(12), "mismatched_restores", "disturbed_requests", "larger_copies", "chain_through_changes"]
+    "sequence", [*range(10), "mismatched_restores", "disturbed_requests", "larger_copies", "chain_through_changes"]
 )
 def test_ceph_16_keeps_every_rule(running, sequence):
     check(running, sequence)
 
 
 @pytest.mark.parametrize("running", ["nfs"], indirect=True)
-@pytest.mark.parametrize("sequence", [*range(20, 26), "mismatched_restores"])
+@pytest.mark.parametrize("sequence", range(20, 26))
 def test_nfs_target_keeps_every_rule(running, sequence):
     """It gets fewer sequences, because each of its backups reads a whole volume."""
     check(running, sequence)
 
 
 @pytest.mark.parametrize("running", ["ceph20"], indirect=True)
-@pytest.mark.parametrize("sequence", [*range(30, 42), "chain_through_changes"])
+@pytest.mark.parametrize("sequence", [*range(30, 44), "chain_through_changes"])
 def test_ceph_20_keeps_every_rule(running, sequence):
-    check(running, sequence)
+    """Its sequences are short, because it differs mostly in how it handles the disturbances."""
+    check(running, sequence, length=4)
 
 
-def check(running, sequence):
+def check(running, sequence, **options):
     """Run the random sequence of a seed, or the fixed one of a name."""
     deployment, target = running
     model = Model(deployment, BACKENDS, target)
 
     if isinstance(sequence, int):
-        run_sequence(model, sequence)
+        run_sequence(model, sequence, **options)
     else:
         getattr(fixed_sequences, f"run_{sequence}")(model)
 

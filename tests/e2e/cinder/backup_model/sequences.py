@@ -9,22 +9,21 @@ from tests.e2e.cinder.backup_model.client import PROJECTS
 from tests.e2e.cinder.backup_model.site import CEPH_TARGET, ENCRYPTED_TYPES
 from tests.e2e.cinder.backup_model.storage import OBJECTS
 
-LENGTH = 12
 MAX_VOLUMES = 4
 MAX_GIB = 2
 INTERRUPTIBLE = ("back_up", "restore", "move", "delete_volume", "delete_backup", "restore_as_new")
 
 
-def run_sequence(model, seed):
-    """Each sequence kills one service, and has one other disturbance. Seeds take turns in which ones.
+def run_sequence(model, seed, length=12):
+    """Send `length` requests and kill a service during one of them, and then disturb a few more.
 
-    Most volumes of an odd seed are encrypted.
+    Seeds take turns in the kind of request and of disturbance. Most volumes of an odd seed are encrypted.
     """
     generator = Generator(model, random.Random(seed), encrypted_share=0.8 * (seed % 2))
     victim = INTERRUPTIBLE[seed // 2 % len(INTERRUPTIBLE)]
-    first_kill = generator.rng.randrange(3, LENGTH - 3)
+    first_kill = generator.rng.randrange(length // 4, length * 3 // 4)
 
-    for step in range(LENGTH):
+    for step in range(length):
         should_kill = step >= first_kill and not model.kills
         if should_kill and (request := generator.choose(victim)):
             generator.send(partial(request, kill=True))
