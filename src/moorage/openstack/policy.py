@@ -34,7 +34,8 @@ def override_warnings(kind: str, overrides: PolicyOverrides | None) -> Iterator[
     if overrides is None:
         return
 
-    rules = overrides.rules_ or {}
+    # Admission refuses a blank name or rule.
+    rules = {name: rule for name, rule in (overrides.rules_ or {}).items() if name.strip() and rule.strip()}
     for name, why in _faults(kind, rules, is_complete=overrides.config_map_ref is None):
         yield f"spec.policyOverrides.rules[{name}]: {why}"
 
@@ -112,7 +113,7 @@ def _faults(kind: str, rules: Mapping[str, str], *, is_complete: bool) -> Iterat
 
         # The name of an operation has a colon. Any other can be a rule that only other rules use.
         may_be_used = name in referenced or not (is_complete or ":" in name)
-        if name.strip() and name not in known and not may_be_used:
+        if name not in known and not may_be_used:
             fix = did_you_mean(name, known) or "check its spelling"
             yield name, f"no supported {kind} release has this rule, so it has no effect; {fix}"
 
