@@ -248,6 +248,17 @@ def interrupted_deletion_of_a_volume_finishes():
 
 
 @rule
+def interrupted_deletion_of_a_clone_frees_its_source():
+    source, clone = new_volume(b"data"), new_record()
+    rbd_driver().create_cloned_volume(clone, source)
+    rbd_driver().delete_volume(source)
+    interrupt_removal("volumes", clone.name)
+
+    rbd_driver().delete_volume(clone)
+    return not [name for name in rbd.RBD().list(VOLUMES) if source.id in name]
+
+
+@rule
 def deletion_fails_during_an_nfs_outage():
     backup = back_up(nfs(), new_volume(b"data"))
     with mock.patch("os.listdir", side_effect=TimeoutError), contextlib.suppress(TimeoutError):

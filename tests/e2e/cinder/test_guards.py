@@ -66,6 +66,7 @@ CONTROLS = {
     ],
     "create-once": ["repeated_request_keeps_the_volume"],
     "finish-deletions": ["interrupted_deletion_of_a_volume_finishes", "deletion_fails_during_an_nfs_outage"],
+    "free-clone-sources": ["interrupted_deletion_of_a_clone_frees_its_source"],
     "free-backup-snapshots": ["volume_keeps_only_snapshots_of_existing_backups"],
     "spool-checksums": ["checksums_need_no_memory"],
 }

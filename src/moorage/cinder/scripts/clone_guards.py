@@ -14,8 +14,10 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or __package__:
+    from .deletion_guards import can_open
     from .patching import Function
 else:
+    from deletion_guards import can_open
     from patching import Function
 
 DELETED = ".deleted"
@@ -35,7 +37,7 @@ class Pool:
     def lineage(self, name: str) -> list[str]:
         """List the image and its sources, nearest first. Empty if it is neither a clone nor a source."""
         names = [name]
-        source = self._source_of(name)
+        source = self._source_of(name) or self._source_of_removed(name)
         while source is not None:
             names.append(source.removesuffix(DELETED))
             source = self._source_of(source) or self._source_of(source + DELETED)  # it may just have been deleted
@@ -57,6 +59,14 @@ class Pool:
             if pool == self._driver.configuration.rbd_pool and snapshot.endswith(CLONE_SNAPSHOT):
                 return str(source)
         return None
+
+    def _source_of_removed(self, name: str) -> str | None:
+        """Find the deleted source of a clone whose own deletion was interrupted, and which no longer opens."""
+        if can_open(self._client.ioctx, name):
+            return None
+
+        deleted = [stored for stored in self._driver.RBDProxy().list(self._client.ioctx) if stored.endswith(DELETED)]
+        return next((stored for stored in deleted if name + CLONE_SNAPSHOT in self._clone_snapshots(stored)), None)
 
     def _clone_snapshots(self, stored: str) -> list[str]:
         with contextlib.suppress(self._not_found), self._open(stored, read_only=True) as image:
