@@ -26,6 +26,7 @@ import rados
 import rbd
 from cinder.db import api as db
 from os_brick.initiator import linuxrbd
+from oslo_concurrency.processutils import ProcessExecutionError
 from oslo_config.cfg import CONF
 from patching import nonblocking
 
@@ -580,7 +581,12 @@ def larger_clone_of_a_file_has_its_size():
 
 @rule
 def clone_of_an_encrypted_file_keeps_its_format():
-    return [as_attached(clone_of(new_encrypted_file(), size)) for size in (1, 2)] == [("qcow2", 1), ("qcow2", 2)]
+    try:
+        clones = [clone_of(new_encrypted_file(), size) for size in (1, 2)]
+    except ProcessExecutionError:
+        return False
+
+    return [*map(as_attached, clones)] == [("qcow2", 1), ("qcow2", 2)]
 
 
 @rule

@@ -154,11 +154,12 @@ def test_unguarded_restore_of_an_older_release_still_shifts_data(outcomes, relea
     assert lost == (["restore_with_zeros"] if release in OLDER else [])
 
 
-def test_patched_backups_keep_every_rule(outcomes):
+def test_patched_backups_keep_every_rule(outcomes, release):
+    """An older release fails every clone of an encrypted file, because qemu-img refuses its temporary snapshot."""
     found = outcomes("backup_faults.py")
 
     assert found.keys() >= {rule for rules in CONTROLS.values() for rule in rules}
-    assert broken(found) == []
+    assert broken(found) == (["clone_of_an_encrypted_file_keeps_its_format"] if release in OLDER else [])
 
 
 @pytest.mark.parametrize("patch", CONTROLS)
