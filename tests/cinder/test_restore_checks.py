@@ -53,6 +53,7 @@ def on_nfs(data=None, **fields):
 @pytest.fixture
 def refusal(monkeypatch):
     volumes = {}
+    withdrawn = []
 
     def get_by_id(_context, id):
         if id not in volumes:
@@ -66,8 +67,10 @@ def refusal(monkeypatch):
     monkeypatch.setitem(sys.modules, "cinder.objects", SimpleNamespace(Volume=SimpleNamespace(get_by_id=get_by_id)))
     monkeypatch.setitem(sys.modules, "cinder.exception", SimpleNamespace(VolumeNotFound=VolumeNotFound))
     monkeypatch.setattr(restore_checks, "refuse_restore", refuse)
+    monkeypatch.setattr(restore_checks, "withdraw_refusals", withdrawn.append)
 
     def of(source, destination, *, is_deleted=False, has_metadata=True, has_key_copy=True):
+        withdrawn.clear()
         volumes.update({"destination": destination} | ({} if is_deleted else {"source": source}))
         key = source.encryption_key_id if has_key_copy else None
         backup = SimpleNamespace(id="backup", volume_id="source", size=source.size, encryption_key_id=key)
@@ -83,9 +86,11 @@ def refusal(monkeypatch):
         except Refused as refused:
             reason, evidence = refused.args
             assert evidence.endswith(f"type {source.volume_type_id}") if has_metadata else not evidence
+            assert withdrawn == []
             return reason
 
         assert destination.tell() == 0
+        assert withdrawn == ["destination"]
         return None
 
     return of

@@ -502,6 +502,23 @@ def owner_sees_why_a_restore_was_refused():
     return any("cannot encrypt" in message_field.translate_detail(item["detail_id"]) for item in messages)
 
 
+@rule
+def next_restore_withdraws_the_refusal():
+    from cinder.message.api import API
+    from cinder.message.message_field import Action, Detail
+
+    volume = new_volume()
+    API().create(ADMIN, Action.BACKUP_RESTORE, resource_uuid=volume.id, detail=Detail.BACKUP_RESTORE_ERROR)
+
+    def details_after_restoring(source):
+        restored(ceph(), back_up(ceph(), source), volume)
+        return sorted(item["detail_id"] for item in db.message_get_all(ADMIN, {"resource_uuid": volume.id}))
+
+    other = Detail.BACKUP_RESTORE_ERROR[0]
+    sources = new_volume(**encrypted(new_type())), new_volume()
+    return [*map(details_after_restoring, sources)] == [[other, "M04"], [other]]
+
+
 def nfs_driver():
     from cinder.privsep import sys_admin_pctxt
 

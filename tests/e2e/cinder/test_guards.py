@@ -45,6 +45,7 @@ CONTROLS = {
         "encrypted_backup_needs_its_metadata",
         "chain_of_two_encrypted_types_restores",
         "owner_sees_why_a_restore_was_refused",
+        "next_restore_withdraws_the_refusal",
     ],
     "finish-backups": [
         "interrupted_restores_fail_their_new_volumes",

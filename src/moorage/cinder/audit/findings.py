@@ -15,7 +15,7 @@ IMAGE_LARGER = KINDS.dangerous(
 )
 IMAGE_SMALLER = KINDS.dangerous("image-smaller", "An image is smaller than the database says")
 BACKUP_DATA_MISSING = KINDS.dangerous("backup-data-missing", "A backup is `available`, but its target lacks its data")
-VOLUME_NOT_ENCRYPTED = KINDS.dangerous("volume-not-encrypted", "A volume of an encrypted type holds plain data")
+VOLUME_NOT_ENCRYPTED = KINDS.dangerous("volume-not-encrypted", "A volume of an encrypted type has no key")
 IMAGE_WRONG_FORMAT = KINDS.dangerous(
     "image-wrong-format", "An encrypted volume has the format of another kind of backend"
 )

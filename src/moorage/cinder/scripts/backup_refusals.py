@@ -63,3 +63,17 @@ def refuse_restore(context: Any, volume_id: str, refusal: Refusal, evidence: str
 
     problem = f"{refusal.problem} ({evidence})" if evidence else refusal.problem
     refuse(f"{problem}, so nothing was written to volume {volume_id}. {refusal.fix}")
+
+
+def withdraw_refusals(volume_id: str) -> None:
+    """Delete the volume's messages that say "nothing was written", because a restore is about to write to it.
+
+    If that restore is interrupted, an earlier message would make the half-written volume look safe to reset.
+    """
+    context = import_module("cinder.context").get_admin_context()
+    messages = import_module("cinder.message.api").API()
+    refusal_ids = {refusal.detail[0] for refusal in Refusal}
+
+    for message in messages.get_all(context, {"resource_uuid": volume_id}):
+        if message["detail_id"] in refusal_ids:
+            messages.delete(context, message["id"])

@@ -65,7 +65,10 @@ _SERVICE_API = "cinder.api.v3.services:ServiceController"
 
 _READS_CEPH_BACKUPS = uses(_RBD_CLIENT, f"{_CEPH_TARGET}.get_backup_snaps")
 _READS_NFS_BACKUPS = uses(f"{_NFS_TARGET}._read_metadata", f"{_NFS_TARGET}.get_container_entries")
-_SHOWS_REFUSALS = uses("cinder.message.message_field:Detail.ALL", "cinder.message.api:API.create")
+_MESSAGES = "cinder.message.api:API"
+_SHOWS_REFUSALS = uses(
+    "cinder.message.message_field:Detail.ALL", f"{_MESSAGES}.create", f"{_MESSAGES}.get_all", f"{_MESSAGES}.delete"
+)
 _OPENS_WITHOUT_TRUNCATING = add(
     "cinder.backup.manager:open", size_guards.open_without_truncating, called_by=f"{_BACKUP_MANAGER}._run_restore"
 )

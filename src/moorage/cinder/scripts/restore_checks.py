@@ -12,10 +12,10 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 if TYPE_CHECKING or __package__:
-    from .backup_refusals import Refusal, refuse_restore
+    from .backup_refusals import Refusal, refuse_restore, withdraw_refusals
     from .size_guards import GIB, QCOW2_HEADER, QCOW2_MAGIC, is_rbd
 else:
-    from backup_refusals import Refusal, refuse_restore
+    from backup_refusals import Refusal, refuse_restore, withdraw_refusals
     from size_guards import GIB, QCOW2_HEADER, QCOW2_MAGIC, is_rbd
 
 
@@ -43,6 +43,8 @@ def check_restore(target: Target, driver: Any, backup: Any, volume_id: str, volu
     if refusal := refusal_of(source, _layout_of_volume(volume_id, volume_file)):
         evidence = f"backup {backup.id} is of volume type {source.type_id}" if source.type_id else ""
         refuse_restore(driver.context, volume_id, refusal, evidence)
+
+    withdraw_refusals(volume_id)
 
 
 def refusal_of(source: Layout, destination: Layout) -> Refusal | None:

@@ -29,9 +29,10 @@ def repair_volume(snapshot: Snapshot, volume: Volume) -> Repair:
             return _delete_if_empty(snapshot, facts)
         case "error_restoring" | "restoring-backup":
             return Repair(
-                "Search the log of cinder-backup for the volume's ID. If the error there says that nothing was written,"
-                " the volume is unchanged, so set its state to available. Otherwise it may be only partly restored, so"
-                f" do not reset it, and fix the cause of the failure. {restore_advice(snapshot, volume)}"
+                f"Run `moorage cinder explain-volume {volume.id}`. If Cinder said that nothing was written, the volume"
+                " is unchanged: delete it if it was created for the restore, and otherwise set its state to available."
+                " Without that message it may be only partly restored, so do not reset it, and search the log of"
+                f" cinder-backup for its ID. {restore_advice(snapshot, volume)}"
             )
         case "reserved":
             return Repair(
