@@ -33,7 +33,6 @@ HARMLESS = {
     "The Secrets are not part of the release": "the export writes them again",
     "Delete the resource before its Secret": "it gives an order, not a reason to delete",
     "Do not delete and recreate the Secret": "it warns against the deletion",
-    "Other tools, such as kubectl, delete the namespace": "it warns against the deletion",
 }
 """Advice that needs no precaution, by a part of its text, with the reason."""
 

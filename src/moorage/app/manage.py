@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
@@ -25,11 +24,6 @@ _SERVER_ONLY = ("args", "ports", "startupProbe", "readinessProbe", "livenessProb
 def manage_job(instance: ServiceInstance, deployment: JsonObject, args: Sequence[str]) -> JsonObject:
     profile = instance.profile
     api = next(item for item in deployment["spec"]["template"]["spec"]["containers"] if item["name"] == profile.name)
-
-    # Given only --config-dir, keystone-manage reads that folder, but logs that it has found no configuration.
-    if profile.name == "keystone":
-        args = ["--config-file", os.devnull, *args]
-
     command = manage_argv(profile, args, manage_program(api.get("env") or []))
     return derived_job(instance, deployment, {**api, "command": command})
 

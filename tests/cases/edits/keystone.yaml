@@ -41,7 +41,12 @@ cases:
       - spec.extraConfig[auth][methods]
       - spec.extraConfig[token][expiration]
       - spec.extraConfig[identity][domain_specific_drivers_enabled]
-  password-among-methods: {new: {extraConfig: {auth: {methods: "token, password"}}}}
+      - spec.extraConfig[auth][methods]  # the other dropped methods
+  password-among-methods:
+    new: {extraConfig: {auth: {methods: "token, password"}}}
+    warnings: ["spec.extraConfig[auth][methods]"]
+  added-method:
+    new: {extraConfig: {auth: {methods: "external,password,token,oauth1,mapped,application_credential,ec2credential,totp"}}}
   open-policy:
     new: {policyOverrides: {rules: {"identity:create_user": "role:admin or @", "identity:get_user": "role:reader"}}}
     warnings: ["spec.policyOverrides.rules[identity:create_user]"]
