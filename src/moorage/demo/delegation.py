@@ -44,7 +44,7 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         await demo.create_accounts()
 
         console.step("Start the delegation service, with a local CA in place of SPIRE")
-        stack.enter_context(running(await demo.configure(), port=demo.internal_port))
+        stack.enter_context(running(await demo.configure(), port=demo.internal_port, limit=300))
         grant = await demo.create_grant()
         token = await demo.use_grant(grant)
         await demo.revoke(grant, token)
