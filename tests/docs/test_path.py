@@ -112,10 +112,21 @@ def test_changes_of_settings_reach_real_logins(reader):
         list(reader.follow(f"docs/guides/{page}.md"))
     credential = json.loads(reader.run(f"{openstack} {AS_BOB} application credential create script -f json"))
 
+    def logs_in(user, password):
+        login = f"--os-username {user} --os-user-domain-name Default --os-password {password}"
+        return "refused" not in reader.run(f"{openstack} {login} token issue || echo refused")
+
     for block in reader.follow(SETTINGS):
         if "credential create --type totp" in block:
             secret = base64.b32decode((reader.home / "erin.totp").read_text().strip())
             reader.addresses["123456"] = TOTP(secret, 6, SHA1(), 30).generate(time.time()).decode()
+
+        if "user create frank" in block:
+            for user in ("frank", "admin"):
+                assert not any(logs_in(user, "wrong") for _ in range(3))
+            assert not logs_in("frank", "erin-password")
+
+    assert logs_in("frank", "erin-password")
 
     # The credential from before these changes still logs in, and gets the new lifetime.
     credential = {name.lower(): value for name, value in credential.items()}
