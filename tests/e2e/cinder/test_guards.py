@@ -60,7 +60,6 @@ CONTROLS = {
     ],
     "nfs-formats": [
         "hypervisor_gets_the_format_of_an_encrypted_file",
-        "encrypted_clone_of_an_unpatched_cinder_attaches",
         "extension_grows_the_disk_in_an_encrypted_file",
         "larger_clone_of_a_file_has_its_size",
         "clone_of_an_encrypted_file_keeps_its_format",

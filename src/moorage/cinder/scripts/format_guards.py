@@ -23,16 +23,12 @@ _extended_volume: ContextVar[Any] = ContextVar("extended_volume", default=None)
 
 
 def connect_in_real_format(connect: Function, driver: Any, volume: Any, *args: Any, **kwargs: Any) -> Any:
-    """Have the driver inspect an encrypted qcow2 file, and accept the LUKS file of an unpatched clone or restore."""
-    if volume.encryption_key_id:
+    """Have the driver inspect an encrypted qcow2 file. The LUKS file of an unpatched clone is rightly served as raw."""
+    path = os.path.join(driver._local_volume_dir(volume), driver.get_active_image_from_info(volume))
+    if _is_encrypted_qcow2(volume, path):
         volume = volume.obj_clone()
-        path = os.path.join(driver._local_volume_dir(volume), driver.get_active_image_from_info(volume))
-
-        if is_qcow2(path):
-            with volume.obj_as_admin():
-                volume.admin_metadata.pop("format", None)
-        else:
-            volume.size += 1  # the driver refuses a file that is larger than the volume, even by its header
+        with volume.obj_as_admin():
+            volume.admin_metadata.pop("format", None)
 
     return connect(driver, volume, *args, **kwargs)
 
@@ -60,7 +56,7 @@ def clone_unconverted(
 ) -> None:
     """Copy the source's file, and grow the copy to its own size.
 
-    The driver would ignore that size, and convert an encrypted file to a format that it refuses to connect.
+    The driver would ignore that size, and convert an encrypted file to LUKS, whose backups do not restore to NFS.
     """
     source = snapshot.volume
     files = driver._read_info_file(driver._local_path_volume_info(source))

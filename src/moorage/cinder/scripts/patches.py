@@ -230,7 +230,7 @@ PATCHES = (
     Patch(
         "nfs-formats",
         "On NFS, a hypervisor is told that an encrypted qcow2 file is raw, and extending it gives the guest no space."
-        " An encrypted clone cannot be attached, and a larger clone keeps the size of its source",
+        " An encrypted clone gets another format, and a larger clone keeps the size of its source",
         "Each of these uses the file's real format, and gives it the recorded size."
         " Cinder 28 still fails to clone an encrypted file",
         {
