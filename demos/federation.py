@@ -20,7 +20,7 @@ from pathlib import Path
 
 import keycloak as keycloak_program
 
-from moorage.app.cluster import kind_named
+from moorage.app.connection.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
 from moorage.demo.cloud import SPACE, Cloud, condition
 from moorage.demo.console import Console

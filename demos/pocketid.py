@@ -19,7 +19,7 @@ from pathlib import Path
 
 import aiohttp
 
-from moorage.app.cluster import kind_named
+from moorage.app.connection.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.demo.cloud import Cloud, condition

@@ -6,7 +6,7 @@ import json
 from functools import reduce
 from typing import Any, Final
 
-from moorage.app.cluster import FIELD_MANAGER
+from moorage.app.connection.cluster import FIELD_MANAGER
 from moorage.core.meta import JsonObject, ResourceType, annotations_of, key_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict

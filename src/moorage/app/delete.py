@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
-from moorage.app.cluster import label_of
+from moorage.app.connection.cluster import label_of
 from moorage.app.deletion_effects import effects, other_contents, retained_data, settle_retention, volume_count
 from moorage.app.status import state_of, states
 from moorage.app.waiting import until

@@ -7,7 +7,13 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from moorage.app.cluster import FIELD_MANAGER, SERVER_METADATA, desired_state, resource_of, without_null_fields
+from moorage.app.connection.cluster import (
+    FIELD_MANAGER,
+    SERVER_METADATA,
+    desired_state,
+    resource_of,
+    without_null_fields,
+)
 from moorage.app.projected import digest, rendered
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields

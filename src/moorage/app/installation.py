@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from moorage import __version__
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.app.machine.prerequisites import Prerequisite
 from moorage.app.operator_version import running_operator
 from moorage.app.systems import KINDS

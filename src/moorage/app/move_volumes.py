@@ -7,6 +7,9 @@ from dataclasses import dataclass
 
 from pydantic import ValidationError
 
+from moorage.app.connection.service_lookup import find_cinder
+from moorage.app.manage import derived_job, run_job
+from moorage.app.status import state_of
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload import names, pods
@@ -16,10 +19,6 @@ from moorage.core.printable import printable
 from moorage.kube.client import Client
 from moorage.kube.resources import DEPLOYMENTS
 from moorage.schema.model import Model
-
-from .manage import derived_job, run_job
-from .service_lookup import find_cinder
-from .status import state_of
 
 
 class MoveReport(Model):

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from moorage.app.apply_ownership import has_manifest
-from moorage.app.selection import Named, read
+from moorage.app.connection.selection import Named, read
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.masked_text import refuse_masked
 from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.kind_names import KIND_NAMES
+from moorage.app.connection.kind_names import KIND_NAMES
 from moorage.core import conditions
 from moorage.core.edits import CHANGE_HELD_BACK, HeldChange, held_change_of
 from moorage.core.errors import InputError

@@ -9,8 +9,8 @@ from contextlib import aclosing
 from datetime import UTC, datetime
 from typing import Final
 
-from moorage.app.selection import Named, read
-from moorage.app.service_lookup import find_keystone
+from moorage.app.connection.selection import Named, read
+from moorage.app.connection.service_lookup import find_keystone
 from moorage.app.status import state_of
 from moorage.app.waiting import until
 from moorage.core import conditions

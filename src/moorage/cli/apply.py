@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.cli.manifest_input import filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
 from moorage.cli.output import print_error, print_note, print_warning
@@ -18,7 +18,7 @@ from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.app.selection import Named
+    from moorage.app.connection.selection import Named
     from moorage.kube.client import Client
 
 

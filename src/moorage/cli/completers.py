@@ -35,14 +35,14 @@ def paths(_context: Context, _parameter: Parameter, typed: str) -> list[Completi
 
 
 def kinds(_context: Context, _parameter: Parameter, typed: str) -> list[str]:
-    from moorage.app.cluster import moorage_kinds
+    from moorage.app.connection.cluster import moorage_kinds
 
     return _matching_kinds(moorage_kinds(), typed)
 
 
 def resources(context: Context, parameter: Parameter, typed: str) -> list[str]:
     """Complete KIND or KIND/NAME."""
-    from moorage.app.cluster import built_in_resources
+    from moorage.app.connection.cluster import built_in_resources
 
     kind, slash, _ = typed.partition("/")
     if slash:
@@ -80,8 +80,8 @@ def clouds(_context: Context, _parameter: Parameter, typed: str) -> list[str]:
 
 
 def _names_of(context: Context, kind: str) -> list[str]:
-    from moorage.app.cluster import Target, resource_named
-    from moorage.app.quick_query import quick_query
+    from moorage.app.connection.cluster import Target, resource_named
+    from moorage.app.connection.quick_query import quick_query
 
     try:
         resource = resource_named(kind)

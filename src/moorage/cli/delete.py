@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import resource_named, with_client
-from moorage.app.selection import Selection, missing
+from moorage.app.connection.cluster import resource_named, with_client
+from moorage.app.connection.selection import Selection, missing
 from moorage.cli.options import positive_seconds
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import StateOptions, change_cloud, state_options

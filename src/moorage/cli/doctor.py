@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorage.app.cluster import Target
+from moorage.app.connection.cluster import Target
 from moorage.cli.demo import DEMOS
 from moorage.cli.options import Output, context_option, kubeconfig_option, output_option
 from moorage.core.printable import printable

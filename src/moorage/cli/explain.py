@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorage.app.cluster import kind_named, moorage_kinds
+from moorage.app.connection.cluster import kind_named, moorage_kinds
 from moorage.cli import completers
 from moorage.cli.options import (
     Output,

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import with_client
-from moorage.app.selection import Selection, read
+from moorage.app.connection.cluster import with_client
+from moorage.app.connection.selection import Selection, read
 from moorage.app.status import state_of
 from moorage.cli.output import print_remaining_access
 from moorage.cli.selection import resource_arguments

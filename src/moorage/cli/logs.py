@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import resource_named, with_client
-from moorage.app.selection import Selection
+from moorage.app.connection.cluster import resource_named, with_client
+from moorage.app.connection.selection import Selection
 from moorage.cli.output import print_note
 from moorage.cli.selection import resource_arguments
 from moorage.core.printable import printable

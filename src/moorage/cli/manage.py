@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Literal
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option, positive_seconds
 
 if TYPE_CHECKING:
@@ -45,8 +45,8 @@ def manage_command(kind: Literal["Keystone", "Cinder"], inputs: str, example: st
         kubeconfig: str | None,
         context: str | None,
     ) -> None:
+        from moorage.app.connection.service_lookup import find_cinder, find_keystone
         from moorage.app.manage import run_manage
-        from moorage.app.service_lookup import find_cinder, find_keystone
 
         limit = positive_seconds("--start-timeout", start_timeout)
         find = find_keystone if kind == "Keystone" else find_cinder

@@ -14,7 +14,7 @@ from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.app.cluster import Target
+    from moorage.app.connection.cluster import Target
     from moorage.runtime.manifests.files import Input
 
 _FILENAME: dict[str, Any] = {

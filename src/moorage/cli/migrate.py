@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.cli import completers
 from moorage.cli.options import Output, all_namespaces_option, context_option, kubeconfig_option, output_option
 from moorage.cli.output import check_summary, print_json

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import moorage_kinds, with_client
-from moorage.app.selection import Selection
+from moorage.app.connection.cluster import moorage_kinds, with_client
+from moorage.app.connection.selection import Selection
 from moorage.cli.options import positive_seconds
 from moorage.cli.selection import resource_arguments
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import (

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, kind_named, with_client
+from moorage.app.connection.cluster import Target, kind_named, with_client
 from moorage.cli import completers
 from moorage.cli.options import (
     Output,

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, key_named, resource_named, with_client
-from moorage.app.selection import Named
+from moorage.app.connection.cluster import Target, key_named, resource_named, with_client
+from moorage.app.connection.selection import Named
 from moorage.cli import completers
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
 from moorage.cli.output import print_warning

@@ -10,8 +10,8 @@ from typing import Any
 
 import click
 
-from moorage.app.cluster import Target, resource_named
-from moorage.app.selection import Selection
+from moorage.app.connection.cluster import Target, resource_named
+from moorage.app.connection.selection import Selection
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, long_filename_option, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import moorage_kinds, moorage_resource_named, with_client
-from moorage.app.selection import Selection, read
+from moorage.app.connection.cluster import moorage_kinds, moorage_resource_named, with_client
+from moorage.app.connection.selection import Selection, read
 from moorage.app.status import State, explanation, idle_since, nothing_declared, state_of, states
 from moorage.cli.options import (
     all_namespaces_option,

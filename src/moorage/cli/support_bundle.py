@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.cli.options import (
     Output,
     all_namespaces_option,

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from moorage.app.cluster import kind_named, moorage_kinds, with_client
-from moorage.app.selection import Selection
+from moorage.app.connection.cluster import kind_named, moorage_kinds, with_client
+from moorage.app.connection.selection import Selection
 from moorage.cli.options import (
     Output,
     output_option,

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import condition_named, kind_named, moorage_kinds, with_client
-from moorage.app.selection import Selection
+from moorage.app.connection.cluster import condition_named, kind_named, moorage_kinds, with_client
+from moorage.app.connection.selection import Selection
 from moorage.app.status import state_of
 from moorage.cli.options import (
     Output,

@@ -12,7 +12,7 @@ import textwrap
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorage.app.cluster import kind_named
+from moorage.app.connection.cluster import kind_named
 from moorage.app.machine.prerequisites import CEPH_20_IMAGES, DEMO_IMAGES
 from moorage.core.meta import Key
 from moorage.demo.cloud import SPACE, TIMEOUT, Cloud, read_example

@@ -6,7 +6,7 @@ import asyncio
 import base64
 from collections.abc import Callable, Iterator
 
-from moorage.app.cluster import kind_named, resource_of
+from moorage.app.connection.cluster import kind_named, resource_of
 from moorage.app.waiting import until
 from moorage.core.errors import ExternalError
 from moorage.core.meta import JsonObject, Key, ResourceType, status_of

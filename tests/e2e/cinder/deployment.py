@@ -17,7 +17,7 @@ from tests.e2e.one_machine.machine import Machine, machine
 from tests.real.mariadb import CLIENT
 from tests.real.volumes import VolumeClient
 
-from moorage.app.cluster import resource_of
+from moorage.app.connection.cluster import resource_of
 from moorage.cinder.types.backend import KIND as BACKEND_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
 from moorage.core.secret_data import secret_data

@@ -3,7 +3,7 @@ import requests
 from tests.keystone.external.harness import NAMESPACE, Harness, stub_harness
 from tests.keystone.plan.clouds import PROVIDER
 
-from moorage.app.cluster import FIELD_MANAGER, resource_named
+from moorage.app.connection.cluster import FIELD_MANAGER, resource_named
 from moorage.app.plan.resources import load
 from moorage.app.plan.simulation import simulate
 from moorage.app.plan.transport import Reader

@@ -9,7 +9,7 @@ from pathlib import Path
 from string import Template
 from typing import Final, NamedTuple
 
-from moorage.app.cluster import kind_named
+from moorage.app.connection.cluster import kind_named
 from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import text_at

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from moorage.app.cluster import kind_named
-from moorage.app.selection import Selection
+from moorage.app.connection.cluster import kind_named
+from moorage.app.connection.selection import Selection
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, key_of
 from moorage.keystone.types.backend import KIND

@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import product
 
 from moorage.app.apply import Applied
-from moorage.app.selection import Named
+from moorage.app.connection.selection import Named
 from moorage.app.systems import KINDS
 from moorage.app.triggers import request_fresh_status
 from moorage.core.errors import TransportError

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, with_client
+from moorage.app.connection.cluster import Target, with_client
 from moorage.cli.confirmation import confirm
 from moorage.cli.manage import start_timeout_option
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option, positive_seconds

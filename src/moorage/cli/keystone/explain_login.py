@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from moorage.app.cluster import Target
+from moorage.app.connection.cluster import Target
 from moorage.cli import completers
 from moorage.cli.manifest_input import filename_option, read_manifests
 from moorage.cli.options import Output, context_option, kubeconfig_option, namespace_option, output_option

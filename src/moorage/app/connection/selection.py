@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from moorage.app.cluster import Target, key_named, label_of, locate, resource_named
+from moorage.app.connection.cluster import Target, key_named, label_of, locate, resource_named
 from moorage.core.errors import InputError, RefusedError, TransportError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from moorage.app.kind_names import KIND_NAMES
+from moorage.app.connection.kind_names import KIND_NAMES
 from moorage.app.machine import DEFAULT_DATA
 from moorage.core import names
 from moorage.core.errors import InputError

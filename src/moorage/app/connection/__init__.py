@@ -1,0 +1,1 @@
+"""Connect a command to a cluster, and find the kinds and objects that it names."""
