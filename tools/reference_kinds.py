@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from moorage.app.explain import find, type_name
+from moorage.app.resources.explain import find, type_name
 from moorage.app.starters import starter_file
 from moorage.app.systems import KINDS, SYSTEMS
 from moorage.core.pause import PAUSED

@@ -7,7 +7,7 @@ import pytest
 from prometheus_client import REGISTRY
 from tests.cinder.harness import BACKEND, CINDER, deployed, with_storage
 
-from moorage.app.status import explanation, state_of
+from moorage.app.resources.status import explanation, state_of
 from moorage.cinder.audit.volume import SETTLED_MIGRATIONS, SETTLED_STATES
 from moorage.cinder.scripts import monitor_inventory
 from moorage.cinder.workload import health

@@ -5,7 +5,7 @@ from ipaddress import ip_network
 import pytest
 from tests.cinder.harness import BACKEND, BACKUP_BACKEND, CINDER, deployed, with_storage
 
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.cinder.service import api_probe
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis

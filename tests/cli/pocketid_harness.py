@@ -25,7 +25,7 @@ from tests.fakes.pocketid import API_KEY, Fake
 from tests.real.process import poll
 
 from moorage.app.connection.cluster import kind_named
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.app.waiting import until
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret import SecretText

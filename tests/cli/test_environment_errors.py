@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from moorage.app.status import states
+from moorage.app.resources.status import states
 from moorage.core.meta import ResourceType
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden

@@ -9,7 +9,7 @@ import pytest
 from tests.cli.conftest import EXAMPLE
 from tests.cli.harness import add_pod, call, status_without_reader
 
-from moorage.app.logs import LogReader
+from moorage.app.resources.logs import LogReader
 from moorage.app.systems import KINDS
 from moorage.cinder.workload.names import BACKEND_LABEL
 from moorage.core.meta import Key

@@ -8,7 +8,7 @@ import pytest
 import structlog
 from click.testing import CliRunner
 
-from moorage.app.status import explanation, state_of
+from moorage.app.resources.status import explanation, state_of
 from moorage.cli import tree
 from moorage.cli.delegation.audit import _print_events
 from moorage.cli.delegation.service import check

@@ -9,7 +9,7 @@ from tempfile import TemporaryDirectory
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 from tests.gate.sites import ADDRESSES, TYPO
 
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 
 

@@ -6,7 +6,7 @@ from fnmatch import fnmatchcase
 import pytest
 from tests.argocd import is_prunable
 
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.app.systems import KINDS
 from moorage.core.meta import is_terminating, owners_of
 from moorage.core.pause import PAUSE, PAUSED

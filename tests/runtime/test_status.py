@@ -4,7 +4,7 @@ import pytest
 import yaml
 from tests.conformance.gitops import lua
 
-from moorage.app.status import explanation, state_of
+from moorage.app.resources.status import explanation, state_of
 from moorage.core import conditions
 from moorage.core.edits import HeldChange, held_change_of, is_forced
 from moorage.core.health import Check, Result, health_of, pending

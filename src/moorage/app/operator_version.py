@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.app.status import idle_since
+from moorage.app.resources.status import idle_since
 from moorage.core.meta import Key
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound

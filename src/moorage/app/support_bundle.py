@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from moorage import __version__
-from moorage.app.status import nothing_declared, states
+from moorage.app.resources.status import nothing_declared, states
 from moorage.app.systems import KINDS
 from moorage.core.meta import JsonObject, ResourceType, key_of
 from moorage.core.redaction import redacted, without_secrets

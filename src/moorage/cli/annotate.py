@@ -27,7 +27,7 @@ def command(selection: Selection, pairs: tuple[str, ...], remove: tuple[str, ...
 
     Example:  moorage annotate PocketIDInstance/main -n pocket-id --set pocketid.internal/leave-objects=true
     """
-    from moorage.app.triggers import annotate
+    from moorage.app.resources.triggers import annotate
     from moorage.core.masked_text import refuse_masked
 
     if not (pairs or remove) or not all("=" in pair for pair in pairs):

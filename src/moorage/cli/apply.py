@@ -69,7 +69,7 @@ def command(
 
     Example:  moorage apply --wait -f keystone.yaml
     """
-    from moorage.app.apply import InvalidManifestsError, apply_manifests
+    from moorage.app.resources.apply import InvalidManifestsError, apply_manifests
     from moorage.app.wait.applied import access_changes, prepare_wait
     from moorage.cli.wait_loop import follow_change
 

@@ -36,7 +36,7 @@ def command(selection: Selection, dry_run: bool, no_wait: bool, timeout: str, op
 
     Example:  moorage delete KeystoneIdentityBackend corp -n openstack
     """
-    from moorage.app.delete import Deletion
+    from moorage.app.resources.delete import Deletion
 
     if options.state:
         from moorage.app.state.declare import Request

@@ -42,7 +42,7 @@ def command(
 
     Example:  moorage diff manifests/
     """
-    from moorage.app.diff import compare_manifests
+    from moorage.app.resources.diff import compare_manifests
 
     target = Target(kubeconfig, context, namespace)
     found = read_manifests(all_paths(filenames, paths), target, allow_empty=True).manifests

@@ -26,7 +26,7 @@ def command(path: str | None, output: Output) -> None:
 
     Example:  moorage explain KeystoneIdentityBackend.spec.ldap.url
     """
-    from moorage.app.explain import describe, find
+    from moorage.app.resources.explain import describe, find
 
     if path is None:
         raise click.UsageError(f"Name one of the kinds {', '.join(moorage_kinds())}")

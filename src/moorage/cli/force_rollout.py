@@ -9,7 +9,7 @@ import click
 
 from moorage.app.connection.cluster import with_client
 from moorage.app.connection.selection import Selection, read
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.cli.output import print_remaining_access
 from moorage.cli.selection import resource_arguments
 from moorage.cli.state import check_state_options, state_option
@@ -36,7 +36,7 @@ def command(selection: Selection, revision: str | None, dry_run: bool, state: Pa
 
     Example:  moorage force-rollout KeystoneIdentityBackend/corp -n openstack --dry-run
     """
-    from moorage.app.triggers import annotate, held_change
+    from moorage.app.resources.triggers import annotate, held_change
     from moorage.core.edits import FORCE_ROLLOUT
 
     remaining: list[str] = []

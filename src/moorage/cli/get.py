@@ -9,7 +9,7 @@ import click
 
 from moorage.app.connection.cluster import key_named, label_of, moorage_kinds, resource_named, with_client
 from moorage.app.connection.selection import Named, Selection, read, served_resource
-from moorage.app.get import read_table, value_of, with_secrets_hidden, without_managed_fields
+from moorage.app.resources.get import read_table, value_of, with_secrets_hidden, without_managed_fields
 from moorage.cli.options import all_namespaces_option
 from moorage.cli.output import print_json, print_note, print_table
 from moorage.cli.selection import resource_arguments

@@ -33,7 +33,7 @@ def command(selection: Selection, container: str | None, tail: int | None, follo
 
     Example:  moorage logs Keystone keystone -n openstack --tail 20
     """
-    from moorage.app.logs import KINDS_WITH_LOGS, LogReader
+    from moorage.app.resources.logs import KINDS_WITH_LOGS, LogReader
 
     if selection.kind:
         resource_named(selection.kind)

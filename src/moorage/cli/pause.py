@@ -26,7 +26,7 @@ def command(selection: Selection, timeout: str) -> None:
 
     Example:  moorage pause KeystoneIdentityBackend/corp -n openstack
     """
-    from moorage.app.triggers import set_paused, until_paused
+    from moorage.app.resources.triggers import set_paused, until_paused
 
     seconds = positive_seconds("--timeout", timeout)
 

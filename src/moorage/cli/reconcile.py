@@ -33,7 +33,7 @@ def command(selection: Selection, wait: bool, timeout: str, state: Path | None) 
 
     Example:  moorage reconcile KeystoneIdentityBackend/planetexpress -n openstack
     """
-    from moorage.app.triggers import request_fresh_status, request_reconcile
+    from moorage.app.resources.triggers import request_fresh_status, request_reconcile
     from moorage.cli.wait_loop import follow_change
 
     seconds = wait_seconds(timeout, wait=wait)

@@ -23,7 +23,7 @@ def command(selection: Selection) -> None:
 
     Example:  moorage resume KeystoneIdentityBackend/corp -n openstack
     """
-    from moorage.app.triggers import set_paused
+    from moorage.app.resources.triggers import set_paused
 
     async def work(client: Client, where: str) -> None:
         for named in await selection.resolve(client, where, kinds=moorage_kinds()):

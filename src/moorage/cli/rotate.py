@@ -35,7 +35,7 @@ def command(selection: Selection, keys: str | None, step: str | None, force: boo
     """
     import asyncio
 
-    from moorage.app.triggers import (
+    from moorage.app.resources.triggers import (
         request_fresh_status,
         roll_over_saml_key,
         rotate_client_secret,

@@ -64,7 +64,7 @@ def create(
 
     Example:  moorage secret create api-key -n pocket-id --from-file token=./key
     """
-    from moorage.app.secret_files import create_secret, read_values
+    from moorage.app.resources.secret_files import create_secret, read_values
 
     data = read_values(files, literals)
 
@@ -98,7 +98,7 @@ def update(
 
     Example:  moorage secret update api-key -n pocket-id --from-file token=./new-key
     """
-    from moorage.app.secret_files import read_values, update_secret
+    from moorage.app.resources.secret_files import read_values, update_secret
 
     data = read_values(files, literals)
 

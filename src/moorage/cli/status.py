@@ -9,7 +9,7 @@ import click
 
 from moorage.app.connection.cluster import moorage_kinds, moorage_resource_named, with_client
 from moorage.app.connection.selection import Selection, read
-from moorage.app.status import State, explanation, idle_since, nothing_declared, state_of, states
+from moorage.app.resources.status import State, explanation, idle_since, nothing_declared, state_of, states
 from moorage.cli.options import (
     all_namespaces_option,
 )

@@ -32,7 +32,7 @@ def command(selection: Selection, output: Output) -> None:
 
     Example:  moorage tree Keystone keystone -n openstack
     """
-    from moorage.app.tree import read_tree
+    from moorage.app.resources.tree import read_tree
 
     if selection.kind:
         kind_named(selection.kind)

@@ -9,7 +9,7 @@ import click
 
 from moorage.app.connection.cluster import condition_named, kind_named, moorage_kinds, with_client
 from moorage.app.connection.selection import Selection
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.cli.options import (
     Output,
     output_option,

@@ -14,7 +14,7 @@ from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import BIN, built, kubernetes
 from tests.waiting import until
 
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.app.systems import KINDS, reasons_of
 from moorage.core.meta import Key
 from moorage.core.pause import PAUSE

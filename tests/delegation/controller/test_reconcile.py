@@ -11,7 +11,7 @@ from tests.runtime.conftest import find
 from tests.waiting import until
 
 from moorage.apiserver.server import Server
-from moorage.app.status import states
+from moorage.app.resources.status import states
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.core.meta import Key
 from moorage.delegation.controller.controller import CONTROLLER

@@ -12,7 +12,7 @@ from tests.real.kubernetes import CONTROLLERS, kubernetes, write_kubeconfig
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
 
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 
 pytestmark = [pytest.mark.conformance, pytest.mark.acceptance, pytest.mark.timeout(300)]
 WORKLOAD_CONTROLLERS = ",".join(

@@ -17,7 +17,7 @@ from tests.keystone.external.in_use import (
 )
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 
-from moorage.app.deletion_effects import effects
+from moorage.app.resources.deletion_effects import effects
 from moorage.core.meta import Key
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, FORCE_ROLLOUT
 

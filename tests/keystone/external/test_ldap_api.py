@@ -7,7 +7,7 @@ import pytest
 from tests.keystone.external.harness import PROBE_AT
 from tests.keystone.external.stub_cloud import BIND_PASSWORD, UNREACHABLE_URL, USER
 
-from moorage.app.deletion_effects import effects
+from moorage.app.resources.deletion_effects import effects
 from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
 from moorage.keystone.types.backend import ADOPT_CONFIG, FORCE_ROLLOUT
 

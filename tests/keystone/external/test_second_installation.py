@@ -6,7 +6,7 @@ from tests.keystone.external.in_use import LOGIN_PAGE, NARROWER, adopt, objects,
 from tests.keystone.external.scenarios import DELETE
 from tests.keystone.external.stub_cloud import BIND_PASSWORD
 
-from moorage.app.deletion_effects import effects
+from moorage.app.resources.deletion_effects import effects
 from moorage.keystone.types.backend import RECLAIM
 
 both_kinds = pytest.mark.parametrize("kind", ["LDAP", "OIDC"])

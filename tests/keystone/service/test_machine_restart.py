@@ -8,7 +8,7 @@ from tests.crashpoints import Fence, cached_context
 from tests.keystone.service.harness import LoopbackResolver, api_server, keystone_harness, until_cached
 
 from moorage.app.machine import recovery
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.http.errors import ConnectError
 from moorage.http.sessions import Sessions
 from moorage.keystone.service import observe

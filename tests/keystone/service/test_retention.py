@@ -9,7 +9,7 @@ from tests.e2e.cloud import Cloud
 from tests.keystone.service import given
 from tests.keystone.service.harness import KeystoneHarness, api_server, harness_factory, keystone_harness
 
-from moorage.app.tree import read_tree
+from moorage.app.resources.tree import read_tree
 from moorage.core.meta import Key, owner_reference, owners_of, ref_of
 from moorage.keystone.service.takeover import FINALIZERS
 from moorage.keystone.types.backend import KIND as BACKEND

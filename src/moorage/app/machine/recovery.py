@@ -7,7 +7,7 @@ from collections.abc import Collection
 from contextlib import aclosing, suppress
 from typing import Final, NamedTuple
 
-from moorage.app.status import State, states
+from moorage.app.resources.status import State, states
 from moorage.app.waiting import changes
 from moorage.core.meta import Key
 from moorage.kube.client import Client

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import product
 
-from moorage.app.apply import Applied
 from moorage.app.connection.selection import Named
+from moorage.app.resources.apply import Applied
+from moorage.app.resources.triggers import request_fresh_status
 from moorage.app.systems import KINDS
-from moorage.app.triggers import request_fresh_status
 from moorage.core.errors import TransportError
 from moorage.core.meta import Key, is_terminating, key_of
 from moorage.keystone.backend.settings.compare.ldap_options import ACCESS_EVENTS

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorage.app.status import WAITING_FOR_KEYSTONE, explanation, state_of, unmet_probes
+from moorage.app.resources.status import WAITING_FOR_KEYSTONE, explanation, state_of, unmet_probes
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, status_of
 

@@ -24,7 +24,7 @@ from tests.keystone.service.harness import KeystoneHarness, LoopbackResolver, ap
 from tests.real.certificates import Authority
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 
-from moorage.app.status import state_of
+from moorage.app.resources.status import state_of
 from moorage.cli import status
 from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from moorage.app.connection.selection import Named, read
-from moorage.app.status import explanation, state_of
+from moorage.app.resources.status import explanation, state_of
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.workload.names import backend_label, bounded

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from moorage.app.connection.cluster import label_of
 from moorage.app.connection.selection import Named, read
-from moorage.app.tree import read_tree
+from moorage.app.resources.tree import read_tree
 from moorage.app.waiting import objects, retrying
 from moorage.core import selectors
 from moorage.core.errors import InputError, RefusedError

@@ -10,8 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from moorage.app.apply_ownership import has_manifest
 from moorage.app.connection.selection import Named, read
+from moorage.app.resources.apply_ownership import has_manifest
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.masked_text import refuse_masked
 from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited

@@ -10,8 +10,14 @@ from itertools import groupby
 from typing import Final
 
 from moorage.app.connection.cluster import label_of
-from moorage.app.deletion_effects import effects, other_contents, retained_data, settle_retention, volume_count
-from moorage.app.status import state_of, states
+from moorage.app.resources.deletion_effects import (
+    effects,
+    other_contents,
+    retained_data,
+    settle_retention,
+    volume_count,
+)
+from moorage.app.resources.status import state_of, states
 from moorage.app.waiting import until
 from moorage.core.errors import RefusedError
 from moorage.core.listing import join_limited

@@ -1,0 +1,1 @@
+"""Write, inspect and delete stored resources, as kubectl's verbs do."""
