@@ -6,7 +6,7 @@ import pytest
 from tests.cinder.harness import BACKEND, BACKUP_BACKEND, CINDER, cephx_key, deployed, with_storage
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.health import health_of
 from moorage.openstack.kinds import JOB, NETWORK_POLICY

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.keystone.folders import CASES, plain
 
-from moorage.app.lint import lint_files
+from moorage.app.offline.lint import lint_files
 from moorage.cinder.service.backup_target import backup_target
 from moorage.cinder.service.combinations import find_warnings
 from moorage.cinder.types.service import KIND

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from tests.cinder.harness import AES256_KEY, KEY, example
 from tests.keystone.folders import CASES, cases, compare, plain, text
 
-from moorage.app.projected import concealed
+from moorage.app.offline.projected import concealed
 from moorage.cinder import SYSTEM, ceph
 from moorage.cinder.backend.render import render_files
 from moorage.cinder.offline import render

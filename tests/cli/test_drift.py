@@ -5,7 +5,7 @@ import json
 import pytest
 from tests.keystone.backend.harness import backend
 
-from moorage.app.lint import lint_files, lint_manifests
+from moorage.app.offline.lint import lint_files, lint_manifests
 from moorage.app.systems import admissions_of
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, ROTATE
 from moorage.runtime.manifests.files import Manifest

@@ -8,7 +8,7 @@ import struct
 import pytest
 import yaml
 
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.app.starters import STARTERS, starter_file
 from moorage.app.systems import KINDS
 from moorage.core.unfilled import MARKER

@@ -3,7 +3,7 @@
 import pytest
 from tests.openstack.rendered_examples import linted
 
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.runtime.manifests.files import Manifest
 
 EXAMPLES = "keystone-ldap/*.yaml"

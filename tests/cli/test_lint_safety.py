@@ -10,7 +10,7 @@ import pytest
 from tests.keystone import folders
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.runtime.manifests.files import Manifest
 

@@ -7,7 +7,7 @@ import yaml
 from tests.cli.conftest import EXAMPLE
 from tests.cli.harness import call
 
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.app.systems import ADMISSIONS
 from moorage.core.meta import Key
 from moorage.core.redaction import redacted_object

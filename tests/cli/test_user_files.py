@@ -13,7 +13,7 @@ import yaml
 from tests.cli.conftest import EXAMPLE
 from tests.cli.harness import declare
 
-from moorage.app.lint import lint_files
+from moorage.app.offline.lint import lint_files
 from moorage.app.systems import admissions_of
 from moorage.core.errors import InputError
 from moorage.runtime.manifests.files import read

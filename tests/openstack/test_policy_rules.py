@@ -6,7 +6,7 @@ import re
 import pytest
 from tests.openstack.rendered_examples import linted
 
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.cinder.service import conf as cinder_conf
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.keystone.service import conf as keystone_conf

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.runtime.manifests.files import Manifest
 
 

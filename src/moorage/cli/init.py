@@ -116,8 +116,8 @@ def command(
 
     Example:  moorage init keystone
     """
-    from moorage.app.new_files import create_files
-    from moorage.app.saved_documents import save_document
+    from moorage.app.offline.new_files import create_files
+    from moorage.app.offline.saved_documents import save_document
     from moorage.app.starters import DIRECTORIES, STARTERS, destination_of, starter_file
     from moorage.app.starters.public_access import PublicAccess
 

@@ -38,7 +38,7 @@ def command(
 
     Example:  moorage lint manifests/
     """
-    from moorage.app.lint import lint_files
+    from moorage.app.offline.lint import lint_files
     from moorage.runtime.manifests.lines import line_of
     from moorage.runtime.manifests.offline import unreadable
 

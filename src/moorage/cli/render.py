@@ -38,7 +38,7 @@ def command(
 
     Example:  moorage render manifests/ --out rendered
     """
-    from moorage.app.render import render_files
+    from moorage.app.offline.render import render_files
     from moorage.core.meta import key_of
 
     result = render_files(all_paths(filenames, paths), out, document)

@@ -9,7 +9,7 @@ from tests.keystone.audit.imported import LDAP, specs
 from tests.keystone.audit.running import fill_in_and_lint
 from tests.real.certificates import Authority
 
-from moorage.app.saved_documents import saved_documents
+from moorage.app.offline.saved_documents import saved_documents
 
 pytestmark = pytest.mark.integration
 

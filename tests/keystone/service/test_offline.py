@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from tests.keystone.service import federated, given
 
-from moorage.app.projected import concealed
+from moorage.app.offline.projected import concealed
 from moorage.core.meta import JsonObject
 from moorage.keystone.offline import Rendered, render
 from moorage.keystone.types.backend import KIND as BACKEND

@@ -9,7 +9,7 @@ from tests.keystone.plan import clouds
 from tests.real.certificates import Authority
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.saved_documents import saved_documents
+from moorage.app.offline.saved_documents import saved_documents
 from moorage.core import addresses
 from moorage.http.ssrf import FetchFailed, Guard
 

@@ -12,7 +12,7 @@ from moorage.app.export.current.kolla import rendered
 from moorage.app.export.current.values import Rendered
 from moorage.app.keystone.import_sources import file_reader, read_sources, settings_in
 from moorage.app.keystone.mapping import mapping_in
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import Key

@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from moorage.app.connection.cluster import FIELD_MANAGER, Located, locate, without_null_fields
 from moorage.app.connection.selection import Named
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.app.resources.apply_ownership import LAST_APPLIED, prepare, removes_fields
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, is_terminating

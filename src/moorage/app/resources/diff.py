@@ -14,7 +14,7 @@ from moorage.app.connection.cluster import (
     resource_of,
     without_null_fields,
 )
-from moorage.app.projected import digest, rendered
+from moorage.app.offline.projected import digest, rendered
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, ResourceType, key_of

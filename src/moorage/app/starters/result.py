@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from moorage.app.lint import lint_manifests
+from moorage.app.offline.lint import lint_manifests
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.printable import printable
 from moorage.runtime.manifests.files import parsed

@@ -157,8 +157,8 @@ def _write_manifests(
     api: Api, snapshot: Snapshot, key: Key, current: Deployment, folder: Path, deployed_by: str | None
 ) -> None:
     from moorage.app.keystone.audit_manifests import build_manifests
-    from moorage.app.new_files import create_files
-    from moorage.app.saved_documents import save_document
+    from moorage.app.offline.new_files import create_files
+    from moorage.app.offline.saved_documents import save_document
 
     files, notes, documents = build_manifests(api, snapshot, key, current, deployed_by)
     for line in (*(f"wrote {path}" for path in create_files(folder, files)), *notes):

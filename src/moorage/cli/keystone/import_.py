@@ -70,7 +70,7 @@ def command(
     """
     from moorage.app.export.current.read import read_deployment
     from moorage.app.keystone.import_backends import ImportOptions, files_of, import_files, to_fill_in
-    from moorage.app.new_files import create_files
+    from moorage.app.offline.new_files import create_files
     from moorage.keystone.importing.federation import Provider
 
     provider = Provider(type_, issuer, client_id)

@@ -10,7 +10,7 @@ from moorage.app.export import conflicts, identity_parts, kolla_files, removed_d
 from moorage.app.export.current.deployment import Deployment
 from moorage.app.export.model import Cloud, Conflict, File, Output, Step
 from moorage.app.export.reasons import Reason
-from moorage.app.output_folder import recorded_digests
+from moorage.app.offline.output_folder import recorded_digests
 from moorage.keystone.export import Domain
 
 from .folder import RECORD, Folder

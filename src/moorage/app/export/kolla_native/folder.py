@@ -13,7 +13,7 @@ from typing import Final
 from moorage.app.export.current.deployment import Deployment
 from moorage.app.export.model import Conflict, File, Step
 from moorage.app.export.reasons import Reason
-from moorage.app.output_folder import recorded_digests
+from moorage.app.offline.output_folder import recorded_digests
 
 RECORD: Final = "moorage/.exported"
 _PROPOSED: Final = "moorage/proposed"

@@ -155,7 +155,7 @@ def _server_errors(obj: JsonObject, old: JsonObject | None) -> Sequence[FieldErr
     meta = obj.get("metadata") or {}
     if not _is_data(obj) and meta.keys() <= _PLAIN_METADATA and all(isinstance(part, str) for part in meta.values()):
         return ()
-    from moorage.app import builtin_rules
+    from moorage.app.offline import builtin_rules
 
     return builtin_rules.data_errors(obj, old) if _is_data(obj) else builtin_rules.metadata_errors(obj)
 

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from moorage import cinder, keystone
-from moorage.app.lint import admit_files
-from moorage.app.output_folder import replace_files
-from moorage.app.projected import documents
+from moorage.app.offline.lint import admit_files
+from moorage.app.offline.output_folder import replace_files
+from moorage.app.offline.projected import documents
 from moorage.cinder.offline import render as render_cinder
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.keystone.offline import render as render_keystone

@@ -1,0 +1,1 @@
+"""Check and render manifests without a cluster, and write the resulting files."""
