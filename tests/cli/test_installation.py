@@ -8,8 +8,8 @@ import pytest
 from tests.cli.harness import call, kubeconfig_for, up
 
 from moorage import __version__
+from moorage.app.diagnostics.operator_version import running_operator
 from moorage.app.machine.run import install
-from moorage.app.operator_version import running_operator
 from moorage.core.meta import Key
 from moorage.keystone import KINDS
 from moorage.kube.resources import CRDS, LEASES, NAMESPACES

@@ -27,7 +27,7 @@ def command(demo: str | None, installation: bool, kubeconfig: str | None, contex
 
     Example:  moorage doctor cinder
     """
-    from moorage.app.installation import check_installation
+    from moorage.app.diagnostics.installation import check_installation
     from moorage.app.machine.prerequisites import (
         check_demo,
         check_machine,

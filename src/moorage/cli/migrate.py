@@ -39,7 +39,7 @@ def check(output: Output, namespace: str | None, everywhere: bool, kubeconfig: s
 
     Example:  moorage migrate check -o json
     """
-    from moorage.app import migrate
+    from moorage.app.diagnostics import migrate
 
     report = with_client(Target(kubeconfig, context, namespace, everywhere or not namespace), migrate.check)
     if output is Output.json:

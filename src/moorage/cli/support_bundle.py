@@ -35,7 +35,7 @@ def command(
 
     Example:  moorage support-bundle -A --out support.tar.gz
     """
-    from moorage.app.support_bundle import collect, write_archive
+    from moorage.app.diagnostics.support_bundle import collect, write_archive
 
     if not out.parent.is_dir():
         raise InputError(str(out.parent), "is not a folder", "Name a file in one that exists with --out")

@@ -37,6 +37,6 @@ def command(client: bool, kubeconfig: str | None, context: str | None, output: O
 def _operator_version(kubeconfig: str | None, context: str | None) -> str | None:
     from moorage.app.connection.cluster import Target
     from moorage.app.connection.quick_query import quick_query
-    from moorage.app.operator_version import running_operator
+    from moorage.app.diagnostics.operator_version import running_operator
 
     return quick_query(Target(kubeconfig, context), lambda client, _: running_operator(client), _SERVER_SECONDS)

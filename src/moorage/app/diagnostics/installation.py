@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from moorage import __version__
 from moorage.app.connection.cluster import Target, with_client
+from moorage.app.diagnostics.operator_version import running_operator
 from moorage.app.machine.prerequisites import Prerequisite
-from moorage.app.operator_version import running_operator
 from moorage.app.systems import KINDS
 from moorage.core.errors import ExternalError, MoorageError
 from moorage.core.meta import JsonObject, Key

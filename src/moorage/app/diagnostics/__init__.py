@@ -1,0 +1,1 @@
+"""Examine an installation of Moorage without changing it."""
