@@ -14,7 +14,7 @@ from tests.docs.commands import PAGES, ROOT
 from tests.e2e.cloud import cloud
 from tests.keystone.external import federated as external
 
-from moorage.app.manage import manage_job
+from moorage.app.jobs.manage import manage_job
 from moorage.app.systems import KINDS
 from moorage.keystone.service.federation.pods import Sidecar, federated
 from moorage.keystone.service.pods import Mounts, api_template, job_template

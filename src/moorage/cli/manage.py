@@ -46,7 +46,7 @@ def manage_command(kind: Literal["Keystone", "Cinder"], inputs: str, example: st
         context: str | None,
     ) -> None:
         from moorage.app.connection.service_lookup import find_cinder, find_keystone
-        from moorage.app.manage import run_manage
+        from moorage.app.jobs.manage import run_manage
 
         limit = positive_seconds("--start-timeout", start_timeout)
         find = find_keystone if kind == "Keystone" else find_cinder

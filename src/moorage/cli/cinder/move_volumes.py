@@ -16,7 +16,7 @@ from moorage.core.errors import RefusedError
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.app.move_volumes import Move, MoveReport
+    from moorage.app.jobs.move_volumes import Move, MoveReport
 
 
 @click.command("move-volumes", short_help="Assign the volumes of a dead host to a backend.")
@@ -47,7 +47,7 @@ def command(
 
     Example:  moorage cinder move-volumes -n openstack --from-host rbd:volumes@rbd-1 --to-backend rbd-1
     """
-    from moorage.app.move_volumes import Move
+    from moorage.app.jobs.move_volumes import Move
 
     move = Move(from_host, to_backend, positive_seconds("--start-timeout", start_timeout))
     target = Target(kubeconfig, context, namespace)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pydantic import ValidationError
 
 from moorage.app.connection.service_lookup import find_cinder
-from moorage.app.manage import derived_job, run_job
+from moorage.app.jobs.manage import derived_job, run_job
 from moorage.app.resources.status import state_of
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.service import Cinder

@@ -1,0 +1,1 @@
+"""Run a command once in a Job that has a service's configuration."""
