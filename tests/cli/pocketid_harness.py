@@ -26,7 +26,7 @@ from tests.real.process import poll
 
 from moorage.app.connection.cluster import kind_named
 from moorage.app.resources.status import state_of
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls

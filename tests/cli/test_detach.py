@@ -19,7 +19,7 @@ from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.detach import start_detached
 from moorage.app.machine.down import stop_machine
 from moorage.app.machine.state import State, process_in
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.core.meta import Key
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig

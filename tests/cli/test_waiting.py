@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from tests.cli.conftest import Run
 
-from moorage.app.waiting import changes, until
+from moorage.app.wait.watch import changes, until
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.client import Listing
 from moorage.kube.errors import ConnectionFailed, Expired

@@ -19,7 +19,7 @@ from tests.e2e.example import ADMIN_PASSWORD
 from tests.real.login import login_body
 from tests.real.process import TICK
 
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.core.meta import JsonObject, Key, ResourceType, controller_of, is_terminating
 from moorage.keystone import KINDS
 from moorage.kube import resources

@@ -88,7 +88,7 @@ async def _watch(
     client: Client, namespace: str, current: Callable[[], Awaitable[list[State]]], shown: list[State], output: str
 ) -> list[State]:
     """Print each change for as long as the output is read, and return the last states."""
-    from moorage.app.waiting import changes, retrying
+    from moorage.app.wait.watch import changes, retrying
 
     connected = True
 

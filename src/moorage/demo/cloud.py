@@ -7,7 +7,7 @@ import base64
 from collections.abc import Callable, Iterator
 
 from moorage.app.connection.cluster import kind_named, resource_of
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.core.errors import ExternalError
 from moorage.core.meta import JsonObject, Key, ResourceType, status_of
 from moorage.demo.console import Console

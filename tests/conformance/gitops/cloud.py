@@ -23,7 +23,7 @@ from tests.real.directory import Directory, slapd
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.systems import CONTROLLERS, KINDS
-from moorage.app.waiting import objects
+from moorage.app.wait.watch import objects
 from moorage.core.meta import key_of
 from moorage.http.sessions import Sessions
 from moorage.kube.errors import NotFound

@@ -19,7 +19,7 @@ from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import BIN, Kubernetes, kubernetes, write_kubeconfig
 from tests.real.process import Command, running
 
-from moorage.app.waiting import objects
+from moorage.app.wait.watch import objects
 from moorage.core.meta import key_of
 from moorage.demo.servers.ports import children, free_address, free_port, holds
 from moorage.kube.client import Client

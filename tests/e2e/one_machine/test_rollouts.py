@@ -13,7 +13,7 @@ from tests.e2e.federation.background_requests import repeating
 from tests.e2e.offline_providers import backend, containers, documents, saml, wait_until_projected
 from tests.e2e.one_machine.single_requests import failure, writer
 
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]

@@ -8,7 +8,7 @@ from contextlib import aclosing, suppress
 from typing import Final, NamedTuple
 
 from moorage.app.resources.status import State, states
-from moorage.app.waiting import changes
+from moorage.app.wait.watch import changes
 from moorage.core.meta import Key
 from moorage.kube.client import Client
 from moorage.runtime.controller import Controller

@@ -18,7 +18,7 @@ from moorage.app.resources.deletion_effects import (
     volume_count,
 )
 from moorage.app.resources.status import state_of, states
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.core.errors import RefusedError
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, ResourceType

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from moorage.app.connection.cluster import label_of
 from moorage.app.connection.selection import Named, read
 from moorage.app.resources.tree import read_tree
-from moorage.app.waiting import objects, retrying
+from moorage.app.wait.watch import objects, retrying
 from moorage.core import selectors
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of, status_of, text_at

@@ -12,7 +12,7 @@ from typing import Final
 from moorage.app.connection.selection import Named, read
 from moorage.app.connection.service_lookup import find_keystone
 from moorage.app.resources.status import state_of
-from moorage.app.waiting import until
+from moorage.app.wait.watch import until
 from moorage.core import conditions
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, held_change_of
 from moorage.core.errors import InputError, RefusedError
