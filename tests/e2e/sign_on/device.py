@@ -6,7 +6,7 @@ import os
 from tests.e2e.sign_on.cloud import run_with_link
 from tests.real import glance
 
-from moorage.app.credentials import Credentials, clouds_yaml, openrc
+from moorage.app.keystone.credentials import Credentials, clouds_yaml, openrc
 
 WITH_CLOUDS_YAML = "export OS_CLIENT_CONFIG_FILE=acme.yaml OS_CLOUD=acme"
 WITH_OPENRC = ". ./admin.rc; . ./acme.rc"
