@@ -144,7 +144,7 @@ check: .venv/.ready  ## check formatting, lint, types, import layers and generat
 	@.venv/bin/ruff check --quiet . && echo "lint: ok"
 	@.venv/bin/mypy --no-error-summary && echo "types: ok"
 	@.venv/bin/lint-imports >.venv/imports.log 2>&1 || { cat .venv/imports.log; exit 1; } && echo "import contract: ok"
-	@$(PY) tools/generate.py --check && echo "generated files: ok"
+	@$(PY) tools/generators/generate.py --check && echo "generated files: ok"
 	@$(PY) tools/cases.py --check && echo "case ids: ok"
 
 format: .venv/.ready  ## format the code, and apply ruff's safe fixes
@@ -152,7 +152,7 @@ format: .venv/.ready  ## format the code, and apply ruff's safe fixes
 	@.venv/bin/ruff format --quiet .
 
 dist: .venv/.ready  ## build the wheels, the agent's file and the chart package in dist/ (REGISTRY=HOST/PATH, as for `make images`)
-	@$(PY) tools/generate.py --check
+	@$(PY) tools/generators/generate.py --check
 	@rm -f "$(DIST)"/moorage[-_]*.whl "$(DIST)"/moorage-*.tgz
 	@for project in . packages/moorage-auth packages/moorage-agent; do $(UV) build -q --wheel --python $(PY) --out-dir "$(DIST)" $$project; done
 	@cp packages/moorage-agent/moorage_agent.py "$(DIST)"
@@ -170,7 +170,7 @@ docs: .tools/docs/.ready  ## build the searchable manual in site/ (SERVE=1 serve
 	@.tools/docs/bin/mkdocs $(if $(SERVE),serve,build --site-dir "$(or $(SITE),site)") --strict
 
 generate: .venv/.ready  ## regenerate CRDs, reference pages and Containerfiles
-	@$(PY) tools/generate.py
+	@$(PY) tools/generators/generate.py
 
 cases: .venv/.ready  ## list the case IDs that no test covers
 	@$(PY) tools/cases.py

@@ -1,4 +1,4 @@
-"""`moorage up` on the data directories and backups of earlier releases. `tools/data_fixture.py` records them."""
+"""`moorage up` on the data directories and backups of earlier releases. `tools/generators/data_fixture.py` records them."""
 
 from __future__ import annotations
 

@@ -66,7 +66,10 @@ def test_one_generate_run_spreads_a_new_version(tmp_path):
         shutil.copytree(ROOT / folder, tmp_path / folder, ignore=shutil.ignore_patterns("__pycache__"))
     project = (ROOT / "pyproject.toml").read_text()
     (tmp_path / "pyproject.toml").write_text(project.replace(f'\nversion = "{__version__}"', '\nversion = "99.0.0"'))
-    generate, environment = [sys.executable, tmp_path / "tools/generate.py"], os.environ | {"PYTHONPATH": "src"}
+    generate, environment = (
+        [sys.executable, tmp_path / "tools/generators/generate.py"],
+        os.environ | {"PYTHONPATH": "src"},
+    )
 
     subprocess.run(generate, cwd=tmp_path, env=environment, check=True)
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 from tests.docs.commands import ROOT
-from tools.reference_reasons import NOTES, declared_reasons, index
+from tools.generators.reference_reasons import NOTES, declared_reasons, index
 
 from moorage.core.health import CHECKS_PASS, NOT_CHECKED
 from moorage.core.pause import PAUSED

@@ -1,6 +1,6 @@
 """Generate src/moorage/apiserver/data/protobuf.json, the field numbers kubectl uses to encode built-in kinds.
 
-Usage: `python tools/protobuf_fields.py GOMODCACHE`, with a module cache that contains k8s.io/api and
+Usage: `python tools/generators/protobuf_fields.py GOMODCACHE`, with a module cache that contains k8s.io/api and
 k8s.io/apimachinery. Only field numbers, JSON names and optionality are taken, from the struct tags.
 """
 
@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-DATA = Path(__file__).parent.parent / "src/moorage/apiserver/data"
+DATA = Path(__file__).parents[2] / "src/moorage/apiserver/data"
 VERSION = "v0.36.3"
 PACKAGES = {
     "core": "api/core/v1", "apps": "api/apps/v1", "batch": "api/batch/v1", "coordination": "api/coordination/v1",

@@ -12,7 +12,7 @@ import sys
 import tomllib
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 VERSION_COPIES = {
     "src/moorage/__init__.py": r'^(__version__ = ")[^"]+',
     "packages/moorage-auth/pyproject.toml": r'^(version = ")[^"]+',
@@ -119,5 +119,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.path.insert(0, str(Path(__file__).parent))
+    sys.path.insert(0, str(ROOT / "tools"))  # for images.py
     sys.exit(main())

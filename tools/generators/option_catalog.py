@@ -2,8 +2,8 @@
 
 Run it with the interpreter of an environment that holds the service, not with Moorage's:
 
-    python tools/option_catalog.py keystone    # after: pip install keystone==30.0.0
-    python tools/option_catalog.py cinder      # after: pip install cinder==29.0.0 google-api-python-client
+    python tools/generators/option_catalog.py keystone    # after: pip install keystone==30.0.0
+    python tools/generators/option_catalog.py cinder      # after: pip install cinder==29.0.0 google-api-python-client
 
 A run replaces only the options of the installed version, and adds its rules to those of the others.
 """
@@ -21,7 +21,7 @@ from typing import Any
 from keystoneauth1 import loading  # from the service's environment
 from oslo_config import generator, types
 
-SOURCE = Path(__file__).parents[1] / "src" / "moorage"
+SOURCE = Path(__file__).parents[2] / "src" / "moorage"
 FOLDERS = {"keystone": SOURCE / "keystone" / "service", "cinder": SOURCE / "cinder"}
 POLICY_MODULES = {"keystone": "keystone.common.policies", "cinder": "cinder.policies"}
 COMMON = ["oslo.concurrency", "oslo.db", "oslo.log", "oslo.messaging", "oslo.middleware", "oslo.policy", "osprofiler"]

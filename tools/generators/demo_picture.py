@@ -11,7 +11,7 @@ from pathlib import Path
 from rich.console import Console
 from rich.text import Text
 
-PICTURE = Path(__file__).resolve().parent.parent / "docs/demo.svg"
+PICTURE = Path(__file__).resolve().parents[2] / "docs/demo.svg"
 COLUMNS = 88
 
 

@@ -12,7 +12,7 @@ from moorage.delegation.models import SERVICE_TYPE_PATTERN
 from moorage.openstack.external.kinds import REFERENCED
 from moorage.runtime.install import rules, to_yaml
 
-SCHEMA = Path(__file__).resolve().parent.parent / "deploy" / "values.schema.json"
+SCHEMA = Path(__file__).resolve().parents[2] / "deploy" / "values.schema.json"
 SET_BY_CHART = {"tcp_address", "peers", "path", "audit_directory"}
 """Options of delegation.conf that must match the pod's ports and volume."""
 _ONE_LINE = r"^([^\s#;]\S*( +[^\s#;]\S*)*)?$"

@@ -1,6 +1,6 @@
 """Record a data directory as a tagged release writes it, for the tests in tests/compatibility.
 
-    .venv/bin/python tools/data_fixture.py 0.6.0
+    .venv/bin/python tools/generators/data_fixture.py 0.6.0
 
 Runs that release's `moorage up`, deploys the example Keystone, creates a project and stops. The archive holds `data/`,
 `expected.json` (the objects as that release served them) and, if that release has `moorage backup`, a `backup.tar.gz` of
@@ -27,7 +27,7 @@ from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 KEYSTONE = Key("openstack", "keystone")
 RECORDED = (KIND.resource, resources.SECRETS, resources.CONFIG_MAPS, resources.SERVICES, resources.PVCS)
 ADMIN = {"name": "admin", "domain": {"id": "default"}}

@@ -1,6 +1,6 @@
 """Generate src/moorage/apiserver/data from a real kube-apiserver's type descriptions.
 
-Usage: `python tools/builtin_types.py RECORDS`, where RECORDS contains schemas.json, resources.json and tables.json.
+Usage: `python tools/generators/builtin_types.py RECORDS`, where RECORDS contains schemas.json, resources.json and tables.json.
 Only the kinds served in one-machine mode are kept, with the schemas they refer to.
 """
 
@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-DATA = Path(__file__).parent.parent / "src/moorage/apiserver/data"
+DATA = Path(__file__).parents[2] / "src/moorage/apiserver/data"
 SERVED: dict[str, tuple[str, ...]] = {
     "v1": (
         "namespaces", "namespaces/status", "namespaces/finalize", "configmaps", "secrets", "services", "services/status",

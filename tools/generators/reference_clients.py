@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from pkgutil import resolve_name
 
-PACKAGES = Path(__file__).parents[1] / "packages"
+PACKAGES = Path(__file__).parents[2] / "packages"
 AGENT = PACKAGES / "moorage-agent/moorage_agent.py"
 PLUGIN = PACKAGES / "moorage-auth/pyproject.toml"
 INTRODUCTION = """\
