@@ -1,4 +1,4 @@
-"""Install the servers for the tests: from conda-forge if it has them, otherwise from the Go modules pinned under `tools/`.
+"""Install the servers for the tests: from conda-forge if it has them, otherwise from the Go modules pinned in `tools/go`.
 
 Each is installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for it. An existing
 installation is kept, and a failed one leaves nothing behind.
@@ -19,7 +19,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-TOOLS = Path(__file__).resolve().parent
+GO_MODULES = Path(__file__).resolve().parent / "go"
 CACHE = Path(os.environ.get("MOORAGE_CACHE", Path.home() / ".cache" / "moorage"))
 UNOPTIMIZED = "-N -l"
 """Compiler flags that shorten the build, for programs that no benchmark measures."""
@@ -54,7 +54,7 @@ class CondaPackages:
 
 @dataclass(frozen=True)
 class GoModule:
-    """`programs` maps each program's name to its package. `tools/<name>/go.mod` pins the version."""
+    """`programs` maps each program's name to its package. `tools/go/<name>/go.mod` pins the version."""
 
     name: str
     version: str
@@ -73,7 +73,7 @@ class GoModule:
         return all((self.bin / program).exists() for program in self.programs)
 
     def install(self) -> None:
-        self._build_in(TOOLS / self.name)
+        self._build_in(GO_MODULES / self.name)
 
     def _build_in(self, folder: Path) -> None:
         self.bin.mkdir(parents=True, exist_ok=True)
@@ -98,7 +98,7 @@ class Spire(GoModule):
 
     def install(self) -> None:
         with tempfile.TemporaryDirectory() as scratch:
-            folder = shutil.copytree(TOOLS / self.name, Path(scratch, "build"))
+            folder = shutil.copytree(GO_MODULES / self.name, Path(scratch, "build"))
             source = shutil.copytree(_download(self.module, self.version, folder), Path(scratch, "source"))
             subprocess.run(["chmod", "-R", "u+w", source], check=True)  # Go keeps its downloads read-only
 
@@ -166,8 +166,8 @@ def _reference(version: str) -> GoModule:
 
 
 def _own_programs(name: str, gcflags: str = "") -> GoModule:
-    """The programs whose source is in `tools/<name>`. Their version is a digest, so that an edit rebuilds them."""
-    folder = TOOLS / name
+    """The programs whose source is in `tools/go/<name>`. Their version is a digest, so that an edit rebuilds them."""
+    folder = GO_MODULES / name
     mains = sorted(folder.rglob("main.go"))
     sources = b"".join(file.read_bytes() for file in (folder / "go.mod", *mains))
 

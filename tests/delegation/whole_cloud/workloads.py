@@ -122,7 +122,7 @@ class ClientError(Exception):
 
 
 class Client:
-    """One process of tools/gophercloud-client."""
+    """One process of tools/go/gophercloud-client."""
 
     def __init__(self, process):
         self.process = process
