@@ -78,7 +78,7 @@ coverage: .venv/.ready  ## run `make test SLOW=1` with branch coverage, and writ
 
 e2e: .venv/.ready  ## run the tests on real Keystone, OpenLDAP, Apache, databases and sandboxes (needs root)
 	@$(APT) $(TEST_SERVERS)
-	@$(PY) tools/conformance.py helm
+	@$(PY) tools/testbeds/conformance.py helm
 	@$(PYTEST) -m "e2e and not conformance and not soak and not acceptance" $(or $(TESTS),tests)
 
 installed: .venv/.ready  ## test the wheels outside the checkout, with the newest and the oldest dependencies (needs root)
@@ -87,14 +87,14 @@ installed: .venv/.ready  ## test the wheels outside the checkout, with the newes
 
 conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA and Keycloak (installed once, cached)
 	@$(APT) $(PODS) slapd mariadb-server memcached apache2-bin $(APACHE_AUTH) chromium curl jq lua5.1 $(JAVA)
-	@$(PY) tools/conformance.py
-	@$(PY) tools/keycloak.py
+	@$(PY) tools/testbeds/conformance.py
+	@$(PY) tools/testbeds/keycloak.py
 	@$(PYTEST) -m "conformance and not record and not soak and not acceptance" $(or $(TESTS),tests/conformance tests/delegation tests/e2e/drill tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema)
 
 servers: .venv/.ready  ## run e2e, conformance and the README on the installed wheels, in one session that shares servers
 	@$(APT) $(TEST_SERVERS) python3-venv uidmap jq lua5.1 $(JAVA)
-	@$(PY) tools/conformance.py
-	@$(PY) tools/keycloak.py
+	@$(PY) tools/testbeds/conformance.py
+	@$(PY) tools/testbeds/keycloak.py
 	@$(PYTEST) -m "(e2e or conformance) and not record and not soak and not acceptance" $(or $(TESTS),--with-installed $(FURTHER_INSTALLATIONS:%=--ignore=tests/installed/test_%.py) tests)
 
 contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (environment: POCKETID_URL, POCKETID_API_KEY_FILE)
@@ -103,24 +103,24 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 
 acceptance: .venv/.ready  ## run the slow suites, and the tests on other releases (needs root; not in CI)
 	@$(APT) $(TEST_SERVERS) python3-venv uidmap haproxy iproute2 nftables libfaketime $(SWIFT) $(JAVA) $(NFS_VM) $(DIRSRV) $(LEMONLDAP)
-	@$(PY) tools/conformance.py spire rabbitmq helm etcd kubernetes gophercloud cinder-csi opentofu tofu-provider
-	@$(PY) tools/conformance.py neighbours cert-manager-crds flux flux-crds
-	@$(PY) tools/keycloak.py
+	@$(PY) tools/testbeds/conformance.py spire rabbitmq helm etcd kubernetes gophercloud cinder-csi opentofu tofu-provider
+	@$(PY) tools/testbeds/conformance.py neighbours cert-manager-crds flux flux-crds
+	@$(PY) tools/testbeds/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 	@$(if $(TESTS),,$(PY) -m pytest tests/installed)
-	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/pythons.py)
+	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/testbeds/pythons.py)
 
 record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.36 (built once), and renew the recordings
-	@$(PY) tools/conformance.py etcd reference
+	@$(PY) tools/testbeds/conformance.py etcd reference
 	@$(PYTEST) -m "record and not acceptance" $(or $(TESTS),tests/conformance)
 
 cluster: .venv/.ready  ## test the images and the chart on a real kubelet (needs root; LDAP=1 runs only that part; KEEP=1)
 	@$(APT) mmdebstrap slapd $(if $(LDAP),,$(CEPH_SERVERS) $(JAVA) mariadb-server jq)
-	@tools/cluster/run.sh $(TESTS)
+	@tools/testbeds/cluster/run.sh $(TESTS)
 
 kolla: .venv/.ready  ## follow the guides on a cloud that kolla-ansible deploys (needs root; not in CI; KEEP=1; UP=1 only starts it)
 	@$(APT) mmdebstrap procps $(NODE)
-	@tools/kolla/run.sh $(TESTS)
+	@tools/testbeds/kolla/run.sh $(TESTS)
 
 images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE, CEPH_SOURCES=FILE)
 	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --ceph-sources="$(CEPH_SOURCES)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
@@ -128,7 +128,7 @@ images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moor
 soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-end tests
 	@$(APT) $(PODS) slapd mariadb-server apache2-bin $(CEPH_SERVERS) $(JAVA)
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt
-	@$(PY) tools/keycloak.py
+	@$(PY) tools/testbeds/keycloak.py
 	@$(PY) -m pytest -m "soak and not acceptance" $(or $(TESTS),tests/delegation/soak tests/e2e tests/gate)
 
 mutants: .venv/.ready  ## check that tests catch faults in the code that guards data and access (MODULE=PATH checks one module)
@@ -137,7 +137,7 @@ mutants: .venv/.ready  ## check that tests catch faults in the code that guards 
 
 pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (needs root; fetched once, cached)
 	@$(APT) $(PODS) slapd ldap-utils $(JAVA)
-	@JOBS=$(JOBS) $(PY) tools/pythons.py
+	@JOBS=$(JOBS) $(PY) tools/testbeds/pythons.py
 
 check: .venv/.ready  ## check formatting, lint, types, import layers and generated files
 	@.venv/bin/ruff format --check --quiet . && echo "format: ok"
@@ -156,14 +156,14 @@ dist: .venv/.ready  ## build the wheels, the agent's file and the chart package 
 	@rm -f "$(DIST)"/moorage[-_]*.whl "$(DIST)"/moorage-*.tgz
 	@for project in . packages/moorage-auth packages/moorage-agent; do $(UV) build -q --wheel --python $(PY) --out-dir "$(DIST)" $$project; done
 	@cp packages/moorage-agent/moorage_agent.py "$(DIST)"
-	@command -v helm >/dev/null || $(PY) tools/conformance.py helm
+	@command -v helm >/dev/null || $(PY) tools/testbeds/conformance.py helm
 	@PATH="$$PATH:$${MOORAGE_CACHE:-$$HOME/.cache/moorage}/helm-3.19.0/bin" $(PY) tools/package_chart.py --registry="$(REGISTRY)" "$(DIST)"
 	@ls "$(DIST)"
 
 bench: .venv/.ready  ## measure speed and memory as ratios against other tools
 	@$(APT) $(PODS) slapd apache2-bin $(DATABASES) rabbitmq-server chromium
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
-	@$(PY) tools/conformance.py etcd kubernetes hydra
+	@$(PY) tools/testbeds/conformance.py etcd kubernetes hydra
 	@$(PY) -m bench
 
 docs: .tools/docs/.ready  ## build the searchable manual in site/ (SERVE=1 serves it on 127.0.0.1:8000)

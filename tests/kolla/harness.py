@@ -1,4 +1,4 @@
-"""The host that tools/kolla runs. The tests run outside it, and send every command through enter.sh."""
+"""The host that tools/testbeds/kolla runs. The tests run outside it, and send every command through enter.sh."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Login:
 def run(script: str, *, stdin: str = "", status: int | None = 0) -> str:
     """Run a bash script in /root, and return both of its output streams. A `status` of None accepts any."""
     print(f"$ {script}", flush=True)
-    argv = [str(ROOT / "tools/kolla/enter.sh"), "bash", "-e", "-o", "pipefail", "-c", script]
+    argv = [str(ROOT / "tools/testbeds/kolla/enter.sh"), "bash", "-e", "-o", "pipefail", "-c", script]
     # Without a terminal, password prompts read the standard input.
     result = subprocess.run(
         argv,

@@ -13,7 +13,7 @@ from pathlib import Path
 from tests.real.etcd import built
 from tests.real.kubectl import Kubectl
 from tests.real.process import Command, poll, running
-from tools.conformance import SERVERS
+from tools.testbeds.conformance import SERVERS
 
 NAMESPACE = "cert-manager"
 """Where a ClusterIssuer finds its Secret."""

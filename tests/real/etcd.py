@@ -1,6 +1,6 @@
 """A private single-member etcd.
 
-It is built by tools/conformance.py because Debian's 3.4 lacks progress requests, which watch bookmarks need.
+It is built by tools/testbeds/conformance.py because Debian's 3.4 lacks progress requests, which watch bookmarks need.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ BINARY = CACHE / "etcd-3.5.21" / "bin" / "etcd"
 
 
 class NotBuilt(Exception):
-    """A program of tools/conformance.py is missing."""
+    """A program of tools/testbeds/conformance.py is missing."""
 
 
 def built(binary: Path) -> Path:

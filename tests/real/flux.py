@@ -10,7 +10,7 @@ import yaml
 from tests.docs.commands import ROOT
 from tests.real.etcd import built
 from tests.real.kubectl import Kubectl, Printed
-from tools.conformance import SERVERS
+from tools.testbeds.conformance import SERVERS
 
 from moorage.core.meta import JsonObject
 

@@ -1,6 +1,6 @@
 """A real Keycloak with imported realms, served over HTTPS on loopback.
 
-tools/keycloak.py builds the distribution once. Each run gets its own copy of a database that already has the realms.
+tools/testbeds/keycloak.py builds the distribution once. Each run gets its own copy of a database that already has the realms.
 """
 
 from __future__ import annotations
@@ -233,7 +233,7 @@ def realm(name: str, people: Sequence[dict[str, Any]], clients: Sequence[dict[st
 def _home(folder: Path) -> Path:
     """A Keycloak home with the cached programs and its own data."""
     if not HOME.exists():
-        raise NotBuilt(f"{HOME} is missing. Run `python3 tools/keycloak.py` once")
+        raise NotBuilt(f"{HOME} is missing. Run `python3 tools/testbeds/keycloak.py` once")
     home = folder / "keycloak"
     for name in ("import", "h2"):
         (home / "data" / name).mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""A private SPIRE server with a bundle endpoint, and one attested agent. Built by tools/conformance.py."""
+"""A private SPIRE server with a bundle endpoint, and one attested agent. Built by tools/testbeds/conformance.py."""
 
 from __future__ import annotations
 

@@ -66,7 +66,7 @@ def openldap_settings():
 
 
 def ceph_settings():
-    return assigned(ceph.CONF + read("tools/kolla/host/ceph.conf"))
+    return assigned(ceph.CONF + read("tools/testbeds/kolla/host/ceph.conf"))
 
 
 SERVERS = {

@@ -8,7 +8,7 @@ from pathlib import Path
 import grpc
 from tests.real.etcd import built
 from tests.real.process import Command, running
-from tools.conformance import SERVERS
+from tools.testbeds.conformance import SERVERS
 
 
 def _field(number, value):

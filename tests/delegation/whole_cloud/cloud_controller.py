@@ -7,7 +7,7 @@ from tests.real.etcd import built
 from tests.real.network import has_only_loopback
 from tests.real.ports import free_port
 from tests.real.process import Command, running
-from tools.conformance import SERVERS
+from tools.testbeds.conformance import SERVERS
 
 from .workloads import sidecar, write_token
 

@@ -14,7 +14,7 @@ from tests.real.environments import ROOT
 from tests.real.etcd import built
 from tests.real.kubectl import MATCHING
 from tests.real.process import Command, running
-from tools.conformance import SERVERS
+from tools.testbeds.conformance import SERVERS
 
 from .deployment import WholeCloud
 from .stacks import wait_for

@@ -22,7 +22,7 @@ from tests.real.etcd import built
 from tests.real.glance import environment, glance
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
-from tools.conformance import PROVIDER, SERVERS
+from tools.testbeds.conformance import PROVIDER, SERVERS
 
 from moorage.delegation.bootstrap import create_store
 

@@ -251,7 +251,7 @@ def cluster(folder: Path, *arguments: str, images: Sequence[str] = ()) -> Iterat
     """Start the cluster with two operator replicas and their webhooks.
 
     `arguments` go to `moorage run`, and `images` adds node images as `NAME=FOLDER`. Raises NotBuilt if
-    tools/conformance.py has not been run.
+    tools/testbeds/conformance.py has not been run.
     """
     policy = folder / "policy.yaml"
     policy.write_text(yaml.safe_dump(POLICY))

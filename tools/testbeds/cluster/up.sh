@@ -1,7 +1,7 @@
 #!/bin/bash
 # Start a cluster in namespaces and cgroups of its own, and import the images. NODES=2 adds a second node.
 . "$(dirname "$0")/common.sh"
-[ ! -e "$STATE" ] || fail "a cluster already exists. Run tools/cluster/down.sh first"
+[ ! -e "$STATE" ] || fail "a cluster already exists. Run tools/testbeds/cluster/down.sh first"
 mkdir -p "$STATE/log"
 
 # Create a child of our cgroup in each hierarchy, so that its limits still apply.

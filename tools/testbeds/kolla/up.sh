@@ -2,10 +2,10 @@
 # Start a host on a copy of the deployed tree, which is built first unless it is in the cache.
 . "$(dirname "$0")/common.sh"
 cd "$CHECKOUT"
-[ ! -e "$STATE" ] || fail "a host already exists. Run tools/kolla/down.sh first"
+[ ! -e "$STATE" ] || fail "a host already exists. Run tools/testbeds/kolla/down.sh first"
 
 inputs=(
-  tools/kolla/{common.sh,tree.sh,host/*} locks/kolla-{host,images}.txt
+  tools/testbeds/kolla/{common.sh,tree.sh,host/*} locks/kolla-{host,images}.txt
   src/moorage/{cinder,keystone/service}/image/requirements.txt tests/real/providers/oidc-provider/package-lock.json
 )
 tree=$KOLLA_HOME/tree-$(sha256sum "${inputs[@]}" | LC_ALL=C sort | sha256sum | head -c 16)

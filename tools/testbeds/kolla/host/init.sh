@@ -1,7 +1,7 @@
 #!/bin/bash
 # The host's first process: boot the tree in $1 with systemd. It gets no route out, no disks and read-only sysctls.
 set -euo pipefail
-[ $$ = 1 ] || { echo "error: use tools/kolla/up.sh" >&2; exit 1; }
+[ $$ = 1 ] || { echo "error: use tools/testbeds/kolla/up.sh" >&2; exit 1; }
 
 mount --bind "$1" "$1"
 cd "$1"

@@ -5,7 +5,7 @@
 # The cluster has two nodes, or one with LDAP=1 or IPV6=1. NODES overrides that.
 # With BUILD_ONLY=1, it stops after the images.
 . "$(dirname "$0")/common.sh"
-cd "$HERE/../.."
+cd "$HERE/../../.."
 tests=(tests/cluster)
 [ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py -k "test_keystone.py or latest")
 pytest=(.venv/bin/python -m pytest --verbose --verbose --durations="${DURATIONS:-10}" -m "not acceptance" "${@:-${tests[@]}}")
@@ -28,9 +28,9 @@ flock --nonblock 9 || fail "another make cluster is running"
 
 echo "== tools"
 tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables netavark runc
-.venv/bin/python tools/conformance.py etcd kubernetes
-[ -n "${LDAP:-}" ] || .venv/bin/python tools/keycloak.py
-[ -n "${LDAP:-}" ] || .venv/bin/python tools/conformance.py gitops gateway-api
+.venv/bin/python tools/testbeds/conformance.py etcd kubernetes
+[ -n "${LDAP:-}" ] || .venv/bin/python tools/testbeds/keycloak.py
+[ -n "${LDAP:-}" ] || .venv/bin/python tools/testbeds/conformance.py gitops gateway-api
 
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
   # The tests replace and delete these, so they must never run on a cluster that is in use.
@@ -52,7 +52,7 @@ fi
 echo "== cluster ($SECONDS s)"
 "$HERE/down.sh"
 if [ -n "${KEEP:-}" ]; then
-  trap 'echo "The cluster is still running. Use it with tools/cluster/enter.sh COMMAND, and stop it with tools/cluster/down.sh"' EXIT
+  trap 'echo "The cluster is still running. Use it with tools/testbeds/cluster/enter.sh COMMAND, and stop it with tools/testbeds/cluster/down.sh"' EXIT
 else
   trap '"$HERE/down.sh"' EXIT
 fi

@@ -13,7 +13,7 @@ flock --nonblock 9 || fail "another make kolla is running"
 
 "$HERE/down.sh"
 if [ -n "${KEEP:-}${UP:-}" ]; then
-  trap 'echo "The host was kept. Use it with tools/kolla/enter.sh, and delete it with tools/kolla/down.sh"' EXIT
+  trap 'echo "The host was kept. Use it with tools/testbeds/kolla/enter.sh, and delete it with tools/testbeds/kolla/down.sh"' EXIT
 else
   trap '"$HERE/down.sh"' EXIT
 fi

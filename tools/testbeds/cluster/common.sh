@@ -26,5 +26,5 @@ within() {
 # Print the PID of the cluster's first process, or fail if no cluster is running.
 init_pid() {
   local pid
-  pid=$(cat "$STATE/pid" 2>/dev/null) && grep -qsF "tools/cluster/node.sh" "/proc/$pid/cmdline" && pgrep -P "$pid"
+  pid=$(cat "$STATE/pid" 2>/dev/null) && grep -qsF "tools/testbeds/cluster/node.sh" "/proc/$pid/cmdline" && pgrep -P "$pid"
 }

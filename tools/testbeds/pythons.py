@@ -4,7 +4,7 @@ CPython builds come from Maven Central, and the newest from conda-forge. `~/.cac
 interpreter, a virtual environment keyed by `locks/dev.txt` and a mypy cache shared between checkouts. A failed build
 leaves nothing behind.
 
-Usage: `python3 tools/pythons.py [PYTEST ARGUMENT...]` (default: `SELECTION`). Exits with 1 if a check fails or an
+Usage: `python3 tools/testbeds/pythons.py [PYTEST ARGUMENT...]` (default: `SELECTION`). Exits with 1 if a check fails or an
 interpreter cannot be installed.
 """
 
@@ -25,7 +25,7 @@ from maven import CACHE, BuildError, fetch, run
 
 import conformance
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 LOCK = ROOT / "locks" / "dev.txt"
 UV = ROOT / ".tools" / "bin" / "uv"
 PATH_IN_JAR = Path("org", "bytedeco", "cpython", "linux-x86_64")

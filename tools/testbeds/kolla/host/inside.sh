@@ -1,6 +1,6 @@
 # Sourced by the scripts that change the host. It has a copy of this directory in /fixture.
 set -euo pipefail
-: "${KOLLA_FIXTURE:?run this only through tools/kolla/enter.sh}"
+: "${KOLLA_FIXTURE:?run this only through tools/testbeds/kolla/enter.sh}"
 
 wait_for() { curl --fail --silent --output /dev/null --retry 180 --retry-delay 1 --retry-all-errors "$1"; }
 

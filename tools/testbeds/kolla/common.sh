@@ -1,7 +1,7 @@
 # Sourced by the other scripts in this directory.
 set -euo pipefail
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-CHECKOUT=${HERE%/tools/kolla}
+CHECKOUT=${HERE%/tools/testbeds/kolla}
 UV=$CHECKOUT/.tools/bin/uv
 KOLLA_HOME=${MOORAGE_CACHE:-$HOME/.cache/moorage}/kolla
 # Hosts with different names can run at the same time.

@@ -3,7 +3,7 @@
 The ready-to-start distribution is cached in `~/.cache/moorage/keycloak-<version>`, where tests/real/keycloak.py looks
 for it. A failed build leaves nothing behind.
 
-Usage: `python3 tools/keycloak.py`. Exits with 1 and a message on failure.
+Usage: `python3 tools/testbeds/keycloak.py`. Exits with 1 and a message on failure.
 """
 
 from __future__ import annotations

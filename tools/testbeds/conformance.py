@@ -3,7 +3,7 @@
 Each is installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for it. An existing
 installation is kept, and a failed one leaves nothing behind.
 
-Usage: `python3 tools/conformance.py [NAME...]` (default: those that CI needs). Exits with 1 and a message on failure.
+Usage: `python3 tools/testbeds/conformance.py [NAME...]` (default: those that CI needs). Exits with 1 and a message on failure.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-GO_MODULES = Path(__file__).resolve().parent / "go"
+GO_MODULES = Path(__file__).resolve().parents[1] / "go"
 CACHE = Path(os.environ.get("MOORAGE_CACHE", Path.home() / ".cache" / "moorage"))
 UNOPTIMIZED = "-N -l"
 """Compiler flags that shorten the build, for programs that no benchmark measures."""
