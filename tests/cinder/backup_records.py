@@ -5,7 +5,7 @@ import sys
 from dataclasses import dataclass, field, replace
 from types import SimpleNamespace
 
-from moorage.cinder.scripts import backup_refusals
+from moorage.cinder.scripts.patches import backup_refusals
 
 START = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
 

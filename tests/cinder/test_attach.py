@@ -73,7 +73,8 @@ async def test_an_rbd_service_gets_the_size_guards_from_outside_its_image(harnes
 
     scripts = await harness.get(CONFIG_MAP, baseline_of(deployment).scripts)
     assert command[:3] == ["python3", "/opt/moorage/run_volume.py", "--config-file"]
-    assert {"run_volume.py", "size_guards.py"} <= scripts["data"].keys()
+    assert "run_volume.py" in scripts["data"]
+    assert b"patches/size_guards.py" in base64.b64decode(scripts["binaryData"]["scripts.zip"])
 
 
 async def test_an_nfs_service_gets_the_size_guards_too(tmp_path):

@@ -8,7 +8,7 @@ from aiohttp.test_utils import TestServer
 from tests.cinder.harness import BACKUP_BACKEND, CINDER, Harness, cephx_key, copies, deployed
 from tests.crashpoints import every_crash_point
 
-from moorage.cinder.scripts.size_guards import open_without_truncating
+from moorage.cinder.scripts.patches.size_guards import open_without_truncating
 from moorage.cinder.workload import health
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET

@@ -11,9 +11,9 @@ from unittest import mock
 import pytest
 from tests.cinder.backup_records import START, Refused, install
 
-from moorage.cinder.scripts import ceph_backups
-from moorage.cinder.scripts.backup_refusals import Refusal
-from moorage.cinder.scripts.ceph_backups import DAY, Pool
+from moorage.cinder.scripts.patches import ceph_backups
+from moorage.cinder.scripts.patches.backup_refusals import Refusal
+from moorage.cinder.scripts.patches.ceph_backups import DAY, Pool
 
 SHARED = "volume-v.backup.base"
 

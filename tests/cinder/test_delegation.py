@@ -10,7 +10,7 @@ from tests.cinder.harness import CINDER, deployed
 from tests.real.certificates import Authority
 from tests.real.wheels import build_wheel
 
-from moorage.cinder.scripts import install_filter
+from moorage.cinder.scripts.commands import install_filter
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.node.images.recipe import load
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, NETWORK_POLICY

@@ -6,9 +6,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from moorage.cinder.scripts import database_guards
-from moorage.cinder.scripts.broker_guards import create_once
-from moorage.cinder.scripts.service_guards import start_and_report
+from moorage.cinder.scripts.patches import database_guards
+from moorage.cinder.scripts.patches.broker_guards import create_once
+from moorage.cinder.scripts.patches.service_guards import start_and_report
 
 CONTEXT = SimpleNamespace()
 

@@ -9,7 +9,7 @@ from tests.cinder.harness import BACKEND, CINDER, deployed, with_storage
 
 from moorage.app.resources.status import explanation, state_of
 from moorage.cinder.audit.volume import SETTLED_MIGRATIONS, SETTLED_STATES
-from moorage.cinder.scripts import monitor_inventory
+from moorage.cinder.scripts.monitors import monitor_inventory
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.core.health import health_of

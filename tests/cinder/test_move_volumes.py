@@ -4,7 +4,7 @@ import pytest
 from tests.cinder.harness import BACKEND, CINDER, deployed, with_storage
 
 from moorage.app.jobs.move_volumes import Move, move_job
-from moorage.cinder.scripts.move_volumes import Storage, obstacles
+from moorage.cinder.scripts.commands.move_volumes import Storage, obstacles
 from moorage.cinder.types.service import parse_cinder
 from moorage.core.errors import InputError, RefusedError
 from moorage.openstack.kinds import DEPLOYMENT, JOB

@@ -9,9 +9,9 @@ from unittest import mock
 import pytest
 from tests.cinder.backup_records import Refused, install
 
-from moorage.cinder.scripts import nfs_backups
-from moorage.cinder.scripts.backup_refusals import Refusal
-from moorage.cinder.scripts.nfs_backups import Export
+from moorage.cinder.scripts.patches import nfs_backups
+from moorage.cinder.scripts.patches.backup_refusals import Refusal
+from moorage.cinder.scripts.patches.nfs_backups import Export
 
 
 class Driver:

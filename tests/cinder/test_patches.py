@@ -3,7 +3,6 @@
 import hashlib
 import json
 import sys
-from importlib.resources import files
 from types import ModuleType
 
 import pytest
@@ -12,11 +11,10 @@ from hypothesis import strategies as st
 from tests.keystone.folders import CASES, plain
 
 from moorage.cinder import SYSTEM
-from moorage.cinder.scripts import memory_guards
-from moorage.cinder.scripts.patching import Mismatch, add, uses, wrap
+from moorage.cinder.scripts.patches import memory_guards
+from moorage.cinder.scripts.patches.patching import Mismatch, add, uses, wrap
 from moorage.cinder.service.conf import config_files
 from moorage.cinder.types.service import KIND
-from moorage.cinder.workload.scripts import FILTER_SCRIPT, script_files
 from moorage.render.ini import read_ini
 from moorage.runtime.manifests.offline import lint
 
@@ -92,12 +90,6 @@ def test_disabled_patches_reach_the_configuration():
     text = config_files(KIND.parse(cinder_without("whole-moves", "audit-facts")), None)["cinder.conf"].decode()
 
     assert read_ini(text)["moorage"] == {"disabled_patches": "audit-facts,whole-moves"}
-
-
-def test_pods_get_every_script():
-    present = {item.name for item in files("moorage.cinder.scripts").iterdir() if not item.name.startswith("__")}
-
-    assert script_files(FILTER_SCRIPT).keys() == present
 
 
 @given(name=st.text(), count=st.integers(1, 50))

@@ -8,7 +8,7 @@ from keystoneauth1 import adapter, exceptions
 from tests.real.keystone import PASSWORD, keystone
 from tests.real.login import DEFAULT_DOMAIN, password_login
 
-from moorage.cinder.scripts import register
+from moorage.cinder.scripts.commands import register
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance]
 

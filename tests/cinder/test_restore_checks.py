@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorage.cinder.scripts import restore_checks
-from moorage.cinder.scripts.backup_refusals import Refusal
-from moorage.cinder.scripts.size_guards import GIB, QCOW2_MAGIC
+from moorage.cinder.scripts.patches import restore_checks
+from moorage.cinder.scripts.patches.backup_refusals import Refusal
+from moorage.cinder.scripts.patches.size_guards import GIB, QCOW2_MAGIC
 
 LUKS = b"LUKS".ljust(32, b"\0")
 FIXED_KEY = "fixed"

@@ -7,9 +7,10 @@ import socket
 
 import pytest
 
-from moorage.cinder.scripts import broker_probe, check_storage, monitor_nfs, remove_service
-from moorage.cinder.scripts.faults import Fault, Full
-from moorage.cinder.scripts.monitor import HUNG_AFTER, Check, Monitor
+from moorage.cinder.scripts.commands import broker_probe, check_storage, remove_service
+from moorage.cinder.scripts.monitors import monitor_nfs
+from moorage.cinder.scripts.monitors.faults import Fault, Full
+from moorage.cinder.scripts.monitors.monitor import HUNG_AFTER, Check, Monitor
 from moorage.openstack.trial.results import Outcome, Results
 
 ROW = "cinder-volume    cinder@nfs-a    nova enabled"

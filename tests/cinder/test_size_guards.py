@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorage.cinder.scripts import size_guards as guards
-from moorage.cinder.scripts.size_guards import GIB, MAX_HEADER, MIB, QCOW2_MAGIC
+from moorage.cinder.scripts.patches import size_guards as guards
+from moorage.cinder.scripts.patches.size_guards import GIB, MAX_HEADER, MIB, QCOW2_MAGIC
 
 
 class Refused(Exception):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from moorage.cinder.scripts.patches import PATCHES
+from moorage.cinder.scripts.patches.catalog import PATCHES
 
 PAGE = "docs/reference/cinder-patches.md"
 _HEADER = "| Patch | Without it | With it |\n|---|---|---|\n"

@@ -11,7 +11,7 @@ from moorage.cinder.audit.findings import KINDS, Action
 from moorage.cinder.audit.placement import Request, causes, place
 from moorage.cinder.audit.snapshot import STARTED_AT, Pool, Service, Snapshot, Usage, VolumeType
 from moorage.cinder.audit.volume import Volume
-from moorage.cinder.scripts import report_backups, report_facts, size_guards
+from moorage.cinder.scripts.patches import report_backups, report_facts, size_guards
 
 NOW = datetime.now(UTC)
 POOL = "cinder@a#a"

@@ -28,9 +28,9 @@ from cinder.db import api as db
 from os_brick.initiator import linuxrbd
 from oslo_concurrency.processutils import ProcessExecutionError
 from oslo_config.cfg import CONF
-from patching import nonblocking
 
 from cinder import context, coordination, exception, objects, rpc
+from moorage.cinder.scripts.patches.patching import nonblocking
 
 MIB = 2**20
 CEPH_CONF = "/etc/ceph/ceph.conf"
@@ -169,7 +169,7 @@ def files_of(backup):
 
 def listing(driver):
     """The facts that the audit gets, by backup ID or path."""
-    import report_backups
+    from moorage.cinder.scripts.patches import report_backups
 
     report_backups.PAGE_SIZE = 3
     manager = mock.Mock(service=lambda _: driver, _is_our_backup=lambda item: type(driver).__name__ in item.service)

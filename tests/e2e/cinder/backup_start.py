@@ -3,10 +3,10 @@
 import threading
 from unittest import mock
 
-import service_guards
 from in_image import report
 
 from cinder import objects
+from moorage.cinder.scripts.patches import service_guards
 
 
 def first_report(manager_class, *, driver_works):

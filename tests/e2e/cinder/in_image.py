@@ -35,11 +35,11 @@ def rbd_driver(pool="volumes"):
 
 def report(outcomes):
     """Apply the patches that are not turned off, and print the names and values that `outcomes` yields."""
-    import patches
+    from moorage.cinder.scripts.patches import catalog
 
     objects.register_all()
     command.CONF([], project="cinder")
-    for service in patches.SERVICES:
-        patches.apply(service)
+    for service in catalog.SERVICES:
+        catalog.apply(service)
 
     print(json.dumps({"release": version("cinder"), **dict(outcomes())}))

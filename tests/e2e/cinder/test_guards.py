@@ -9,11 +9,11 @@ from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT, NEWER_CLIENT
 from tests.e2e.cinder.image_python import python
 from tests.real.environments import UV, run
 
-from moorage.cinder.scripts.patches import PATCHES
+from moorage.cinder.scripts.patches.catalog import PATCHES
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
 HERE = Path(__file__).parent
-SEARCH_PATH = 'import sys; sys.path[:0] = ["/mnt/release", "/mnt", "/opt"]\n'
+SEARCH_PATH = 'import sys; sys.path[:0] = ["/mnt/release", "/mnt"]\n'
 OLDER = {"28.0.0": "1cd127a4618327e1d23b21b98d623f9c4670326b929d7d84b07e906d19ffbe24"}
 """The hash of each older release's wheel. It runs on the libraries of the image."""
 VARIANTS = [(release, DEFAULT) for release in OLDER] + [("29.0.0", pair) for pair in (DEFAULT, CURRENT, NEWER_CLIENT)]

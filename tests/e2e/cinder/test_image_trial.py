@@ -12,7 +12,7 @@ from tests.e2e.cinder.image_python import python
 from tests.e2e.cinder.other_images import CURRENT, NAME, PREVIOUS, WITHOUT_CEPH, variant
 
 from moorage.app.machine.run import IMAGES
-from moorage.cinder.scripts.try_image import DRIVERS
+from moorage.cinder.scripts.commands.try_image import DRIVERS
 from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]

@@ -21,8 +21,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)
 WRONG = "AQAAAAAAAAAAABAAAAECAwQFBgcICQoLDA0ODw=="
 CHECK = """
 import argparse, json, sys
-from faults import Fault, Full
-from monitor_ceph import check_rbd
+from moorage.cinder.scripts.monitors.faults import Fault, Full
+from moorage.cinder.scripts.monitors.monitor_ceph import check_rbd
 try:
     found = check_rbd(argparse.Namespace(cluster="ceph", user=sys.argv[1], pool=sys.argv[1], field="spec.rbd"))
 except Fault as fault:
@@ -31,8 +31,8 @@ print(json.dumps(found))
 """
 LOGIN = """
 import configparser, os, sys
-from faults import Fault
-from monitor_broker import check_broker
+from moorage.cinder.scripts.monitors.faults import Fault
+from moorage.cinder.scripts.monitors.monitor_broker import check_broker
 os.environ["OS_DEFAULT__TRANSPORT_URL"] = open("/mnt/url").read()
 config = configparser.ConfigParser()
 config.read("/mnt/cinder.conf")

@@ -8,11 +8,11 @@ import signal
 from pathlib import Path
 
 import pytest
+from tests.e2e.cinder.image_python import write_scripts
 from tests.real.process import Command, poll
 
 from moorage.app.machine.run import IMAGES
-from moorage.cinder import scripts
-from moorage.cinder.scripts.monitor_nfs import _mount_fault
+from moorage.cinder.scripts.monitors.monitor_nfs import _mount_fault
 from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]
@@ -36,7 +36,7 @@ async def sidecar(tmp_path):
     sandbox += ["--tmpfs", "/var/lib/cinder", "--bind", tmp_path, "/mnt", "--cap-add", "ALL", "--die-with-parent"]
     sandbox += [
         "--ro-bind",
-        Path(scripts.__file__).parent,
+        write_scripts(tmp_path),
         "/opt",
         "--ro-bind",
         tmp_path / "mount.nfs",

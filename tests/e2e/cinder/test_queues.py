@@ -14,7 +14,7 @@ from moorage.cinder.service.conf import config_files
 from moorage.cinder.types.service import KIND
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
-CHECK, CALL = Path(scripts.__file__).with_name("check_broker.py"), Path(__file__).with_name("rpc_call.py")
+CHECK, CALL = Path(scripts.__file__).parent / "commands/check_broker.py", Path(__file__).with_name("rpc_call.py")
 
 
 class Services:

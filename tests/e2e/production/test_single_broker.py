@@ -18,7 +18,7 @@ from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
 GUARDED = """
-from patches import PATCHES
+from moorage.cinder.scripts.patches.catalog import PATCHES
 for change in next(patch for patch in PATCHES if patch.name == "broker-failover").changes["api"]:
     change()
 """

@@ -1,1 +1,1 @@
-"""Programs that run in Cinder's pods. They are mounted from a ConfigMap and cannot import Moorage."""
+"""Programs that run in Cinder's pods. `workload/scripts.py` ships this package, which imports no other part of Moorage."""

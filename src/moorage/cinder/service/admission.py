@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from moorage.cinder.scripts.patches import PATCHES
+from moorage.cinder.scripts.patches.catalog import PATCHES
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
 from moorage.cinder.workload.memory import conversion_warnings

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.cinder.catalog import option_types
-from moorage.cinder.scripts import patches
+from moorage.cinder.scripts.patches import catalog as patches
 from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging, QueueType
 from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.edits import HeldChange

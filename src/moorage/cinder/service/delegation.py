@@ -9,7 +9,6 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from moorage.cinder.types.service import PROFILE, Delegation
 from moorage.cinder.workload import pods
-from moorage.cinder.workload.scripts import FILTER_SCRIPT
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.core.secret_data import secret_bytes
@@ -52,7 +51,7 @@ def ca_files(delegation: Delegation | None, secrets: Secrets) -> dict[str, bytes
 
 def add_check(template: JsonObject) -> None:
     """Add the init container that writes the paste file. It fails if the image cannot run the filter."""
-    pods.add_check(template, "delegation", pods.script(FILTER_SCRIPT, pods.CONFIG_FILE, _PASTE_FILE))
+    pods.add_check(template, "delegation", pods.script("install_filter.py", pods.CONFIG_FILE, _PASTE_FILE))
 
 
 def add_filter(template: JsonObject) -> None:

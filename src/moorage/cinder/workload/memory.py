@@ -9,7 +9,7 @@ import math
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from moorage.cinder.scripts.memory_guards import CONVERSIONS_VARIABLE, DEFAULT_CONVERSIONS
+from moorage.cinder.scripts.patches.memory_guards import CONVERSIONS_VARIABLE, DEFAULT_CONVERSIONS
 from moorage.cinder.types.service import Cinder
 from moorage.core.meta import JsonObject
 from moorage.openstack.options import normalized

@@ -1,0 +1,1 @@
+"""Programs that start a service, test a setting, or change Cinder's records."""

@@ -1,0 +1,1 @@
+"""The sidecars that check a service's storage, heartbeat and broker, and read the inventory."""

@@ -1,0 +1,52 @@
+"""Finish the removal of an RBD image after its client was killed.
+
+Ceph still lists such an image, but nobody can open it. Cinder concludes that it is gone, and drops the record.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from importlib import import_module
+from typing import Any
+
+from .cinder_types import (
+    CephVolumeDriver,
+    Volume,
+)
+from .patching import Function, nonblocking
+
+BUSY_SECONDS = 45
+"""Ceph keeps an image open for 30 seconds after its client has died."""
+
+
+def can_open(ioctx: Any, name: str) -> bool:
+    rbd = import_module("rbd")
+    try:
+        nonblocking(rbd.Image)(ioctx, name, read_only=True).close()
+    except rbd.ImageNotFound:
+        return False
+    return True
+
+
+def finish_removal(ioctx: Any, name: str) -> None:
+    """Leave an image alone if it is whole or gone."""
+    rbd = import_module("rbd")
+    deadline = time.monotonic() + BUSY_SECONDS
+
+    while not can_open(ioctx, name):
+        try:
+            with contextlib.suppress(rbd.ImageNotFound):
+                nonblocking(rbd.RBD()).remove(ioctx, name)
+            return
+        except rbd.ImageBusy:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(1)
+
+
+def delete_volume_fully(delete: Function, driver: CephVolumeDriver, volume: Volume) -> None:
+    with import_module("cinder.volume.drivers.rbd").RADOSClient(driver) as client:
+        finish_removal(client.ioctx, volume.name)
+
+    delete(driver, volume)

@@ -1,0 +1,132 @@
+"""Report what `moorage cinder audit` needs to prove a repair safe, in the fields that Cinder reserves for drivers."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import os
+import sys
+from datetime import datetime, timezone
+from importlib import import_module
+from typing import Any
+
+from .cinder_types import (
+    CephVolumeDriver,
+    NfsVolumeDriver,
+    Volume,
+)
+from .deletion_guards import can_open
+from .patching import Function
+from .size_guards import QCOW2_HEADER, QCOW2_MAGIC
+
+GIB = 2**30
+USER_NAMESPACE = 0
+"""Of an RBD snapshot. The others belong to groups, mirrors and the trash."""
+STARTED_AT = "moorage_started_at"
+"""A capability of each pool. An operation from before this time was interrupted."""
+_FORMATS = {QCOW2_MAGIC: "qcow2", b"LUKS": "luks"}
+_MAGIC_BYTES = 4
+
+
+def initialize_with_start(initialize: Function, manager: Any, *args: Any, **kwargs: Any) -> None:
+    initialize(manager, *args, **kwargs)
+
+    # Without fractions of a second, like the times in Cinder's database.
+    now = datetime.now(timezone.utc)  # noqa: UP017 - Python 3.10
+    manager.extra_capabilities[STARTED_AT] = now.isoformat(timespec="seconds")
+
+
+def list_images(list_whole: Function, driver: CephVolumeDriver, cinder_volumes: list[Volume], *args: Any) -> Any:
+    """The driver reads every image for any page, so it costs nothing to ask for all."""
+    rbd = import_module("cinder.volume.drivers.rbd")
+    entries = list_whole(driver, cinder_volumes, None, sys.maxsize, 0, [], [])
+    whole = {entry["reference"]["source-name"] for entry in entries}
+    encrypted = {volume.name for volume in cinder_volumes if volume.encryption_key_id}
+
+    with rbd.RADOSClient(driver) as client:
+        for item in driver.RBDProxy().list2(client.ioctx):
+            with contextlib.suppress(driver.rbd.Error):
+                if item["name"] not in whole and not can_open(client.ioctx, item["name"]):
+                    entry = _entry(item["name"], 0, None, "its removal has not finished")
+                    entries.append(entry | {"extra_info": {"trash_id": item["id"]}})
+
+        page = import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *args)
+        options = {"read_only": True, "client": client.cluster, "ioctx": client.ioctx}
+        for entry in page:
+            name = entry["reference"]["source-name"]
+            with contextlib.suppress(driver.rbd.Error), rbd.RBDVolumeProxy(driver, name, **options) as image:
+                entry["extra_info"] = {key: str(value) for key, value in _facts_of(image).items()}
+                if name in encrypted:
+                    image.set_snap(None)
+                    entry["extra_info"]["format"] = _format_of(image.read(0, _MAGIC_BYTES))
+
+    return page
+
+
+def _format_of(first_bytes: bytes) -> str:
+    """Name the format of an encrypted volume. A guest can choose the first bytes of any other."""
+    return _FORMATS.get(first_bytes, "")
+
+
+def _facts_of(image: Any) -> dict[str, int]:
+    """A client that opens an image read-only, as this one does, is not among its watchers."""
+    facts = {"bytes": image.size(), "watchers": len(list(image.watchers_list())), "clones": 0, "snapshots": 0}
+
+    for snapshot in list(image.list_snaps()):
+        image.set_snap_by_id(snapshot["id"])
+        facts["clones"] += len(list(image.list_children2()))  # includes those in the trash
+
+        # The driver protects the snapshots of users and of clones, but not those of backups.
+        name = snapshot["name"]
+        if snapshot["namespace"] == USER_NAMESPACE and not name.endswith(".clone_snap"):
+            facts["snapshots"] += image.is_protected_snap(name)
+
+    return facts
+
+
+def list_files(driver: NfsVolumeDriver, volumes: list[Volume], *paging: Any) -> Any:
+    """The NFS driver has no list of its own."""
+    if not driver._mounted_shares:
+        raise import_module("cinder.exception").NfsNoSharesMounted
+
+    ids = {volume.name: volume.id for volume in volumes}
+    encrypted = {volume.name for volume in volumes if volume.encryption_key_id}
+    entries = []
+    paths = {}
+    for share in driver._mounted_shares:
+        for file in os.scandir(driver._get_mount_point_for_share(share)):
+            with contextlib.suppress(FileNotFoundError):
+                if file.is_file() and not file.name.startswith("."):
+                    reason = "the NFS driver cannot adopt a file"
+                    entries.append(_entry(file.name, file.stat().st_size, ids.get(file.name), reason))
+                    paths[file.name] = file.path
+
+    page = import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *paging)
+    for entry in page:
+        name = entry["reference"]["source-name"]
+        with contextlib.suppress(OSError):  # a hypervisor can take the file's ownership
+            entry["extra_info"] = _file_facts(paths[name], is_encrypted=name in encrypted)
+
+    return page
+
+
+def _file_facts(path: str, *, is_encrypted: bool) -> dict[str, str]:
+    """Return the size of the disk in a file and its format, as far as no guest can have chosen them."""
+    with open(path, "rb") as file:
+        magic, virtual_size = QCOW2_HEADER.unpack(file.read(QCOW2_HEADER.size).ljust(QCOW2_HEADER.size, b"\0"))
+
+    size = virtual_size if magic == QCOW2_MAGIC else os.path.getsize(path)
+    if is_encrypted:
+        return {"format": _format_of(magic), "bytes": str(size)}
+    return {} if magic == QCOW2_MAGIC else {"bytes": str(size)}
+
+
+def _entry(name: str, size: int, volume_id: str | None, reason_not_safe: str) -> dict[str, Any]:
+    return {
+        "reference": {"source-name": name},
+        "size": math.ceil(size / GIB),
+        "cinder_id": volume_id,
+        "safe_to_manage": False,
+        "reason_not_safe": reason_not_safe,
+        "extra_info": None,
+    }

@@ -1,9 +1,0 @@
-"""Load Cinder's API for uWSGI, with Moorage's patches."""
-
-from __future__ import annotations
-
-from importlib import import_module
-
-import_module("cinder.wsgi.wsgi")  # first, because it registers the options
-import_module("patches").prepare("api")
-application = import_module("cinder.wsgi.api").application
