@@ -28,9 +28,9 @@ class GrantClient:
     """Raises keystoneauth1's HTTP errors for the service's own refusals, and Unavailable for any other failure."""
 
     def __init__(self, url: str, credentials: Credentials, session: Session | None = None) -> None:
-        """`session` supplies only the timeout and the default CA certificates."""
         self._endpoint = credentials.endpoint(url, "delegation_url")
         self._credentials = credentials
+        # `session` supplies only the timeout and the default CA certificates.
         self._session = session or Session()
 
     def client_id(self) -> str:

@@ -109,7 +109,10 @@ class _Search:
             yield from self._file(kind, scaled)
 
     def _implicit_member(self) -> Iterator[Finding]:
-        """These groups scale servers, unless the environment maps the member's type to something else."""
+        """Yield the findings for a scaling group's implicit member.
+
+        These groups scale servers, unless the environment maps the member's type to something else.
+        """
         for kind in ("OS::Heat::ScaledResource", "AWS::EC2::Instance"):
             if self._is_first_visit(kind, scaled=True):
                 yield from self._resource({"type": kind}, scaled=True)
@@ -177,7 +180,7 @@ def _parse(text: Any) -> Any:
 
 
 def _field(parent: Any, name: str) -> Any:
-    """CloudFormation's format capitalizes the names."""
+    # CloudFormation's format capitalizes the names.
     return parent.get(name, parent.get(name.capitalize())) if isinstance(parent, dict) else None
 
 

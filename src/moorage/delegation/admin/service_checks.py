@@ -135,7 +135,10 @@ def read(session: Session, url: str, token: str) -> Reply:
 
 
 def check_services(cloud: Cloud, token: str, skipped: Collection[str]) -> Iterator[tuple[Check, Verdict]]:
-    """`skipped` has the names or types of the services that are never called with a delegated token."""
+    """Test a delegated token against the services in the catalog, and yield each check with its verdict.
+
+    `skipped` has the names or types of the services that are never called with a delegated token.
+    """
     types = ServiceTypes()
     left_out = {types.get_service_type(name) or name for name in skipped}
     delegated = _parse(token, types)
@@ -170,7 +173,10 @@ def _parse(token: str, types: ServiceTypes) -> _Token:
 
 
 def _hides_resources(cloud: Cloud, endpoint: Check, token: _Token) -> bool:
-    """Neutron filters a list instead of refusing it. Even an empty project has a default security group."""
+    """Whether Neutron hides the project's own resources from the delegated token.
+
+    Neutron filters a list instead of refusing it. Even an empty project has a default security group.
+    """
     if token.has_reader or endpoint.service_type != "network":
         return False
 
@@ -207,7 +213,10 @@ def _second_hops(cloud: Cloud, working: Collection[Check], token: _Token) -> Ite
 
 
 def _join(endpoint: str, path: str) -> str:
-    """Some catalogs include the API version in an endpoint, and some do not."""
+    """Append a path to an endpoint without repeating the API version.
+
+    Some catalogs include the API version in an endpoint, and some do not.
+    """
     if _VERSION.match(path) and _VERSION.search(urlsplit(endpoint).path):
         path = _VERSION.sub("", path, count=1)
     return endpoint.rstrip("/") + path

@@ -34,7 +34,10 @@ class Problem:
 
 
 def without_labels(role_names: Iterable[str]) -> frozenset[str]:
-    """Only a delegated token has the actor's labels among its roles, and they confer nothing."""
+    """The role names without the actor's labels.
+
+    Only a delegated token has the actor's labels among its roles, and they confer nothing.
+    """
     return frozenset(name for name in role_names if not name.lower().startswith("actor:"))
 
 
@@ -69,7 +72,10 @@ def redeem_grant(trust_id: str) -> frozenset[str] | Problem:
 
 
 def _explain(context: Any, grant_id: str, refusal: HttpError) -> Problem:
-    """Paused and dead grants get the same OAuth errors, so only the grant's record can tell them apart."""
+    """Find out why a grant was refused, and whether it is dead.
+
+    Paused and dead grants get the same OAuth errors, so only the grant's record can tell them apart.
+    """
     try:
         grant = grant_client(context).show(grant_id)
     except Unavailable:

@@ -46,7 +46,10 @@ class GrantBackend(KsClientWrapper):  # type: ignore[misc]
         return url or fallback_endpoint
 
     def _keystone_url(self) -> str | None:
-        """A delegated token's catalog names the delegation service, so read that of the stack domain's admin."""
+        """Keystone's own v3 URL, from the catalog of the stack domain's admin, or None if it cannot be found.
+
+        A delegated token's catalog names the delegation service instead.
+        """
         if not self.stack_domain:
             return None
 
@@ -62,7 +65,10 @@ class GrantBackend(KsClientWrapper):  # type: ignore[misc]
         return catalog.get_endpoint_data_list(service_type="identity", interface=CONF.server_keystone_endpoint_type)
 
     def _create_trust_context(self, trustor_user_id: str, trustor_proj_id: str) -> Any:
-        """Heat calls this only without `patch_engine`, and does not say which stack it is for."""
+        """Create a grant or a trust, and return the context that Heat stores for it.
+
+        Heat calls this only without `patch_engine`, and does not say which stack it is for.
+        """
         issuer = HeatIssuer(self.context)
         with as_heat_errors():
             choice = choose(issuer, issuer.request())

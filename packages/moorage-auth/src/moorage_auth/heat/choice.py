@@ -114,7 +114,10 @@ def renew(issuer: Issuer, request: Request, stored: Credential | None, store: Ca
 
 
 def choose(issuer: Issuer, request: Request, stored: Credential | None = None) -> Choice:
-    """Any new credential in the result has been redeemed once."""
+    """Decide whether a stack keeps its stored credential or gets a new grant or trust.
+
+    Any new credential in the result has been redeemed once.
+    """
     choice = _choose(issuer, request, stored)
     if choice.new is None:
         return choice
@@ -153,7 +156,10 @@ def _choose(issuer: Issuer, request: Request, stored: Credential | None) -> Choi
 
 
 def _choose_new(issuer: Issuer, request: Request, trust_roles: frozenset[str] = frozenset()) -> Choice:
-    """`trust_roles` are those of another user's working trust, which the new credential replaces."""
+    """Create a new credential: a grant if it is as good as a trust, otherwise a trust, or else a limited grant.
+
+    `trust_roles` are those of another user's working trust, which the new credential replaces.
+    """
     if not request.use_grants:
         trust, _ = _prove(issuer, issuer.create_trust())
         return Choice(trust)
@@ -183,7 +189,10 @@ def _choose_new(issuer: Issuer, request: Request, trust_roles: frozenset[str] = 
 def _trust_for_application_credential(
     issuer: Issuer, request: Request, required: frozenset[str] = frozenset()
 ) -> Choice | None:
-    """A trust survives the credential's rotation and expiry. Keystone decides whether the credential may create one."""
+    """Try to create a trust if the user logged in with an application credential.
+
+    A trust survives the credential's rotation and expiry. Keystone decides whether the credential may create one.
+    """
     if not request.application_credential_id:
         return None
 
@@ -301,7 +310,7 @@ def _lacking(roles: frozenset[str]) -> str:
 
 
 def _cause(error: Exception) -> str:
-    """The details of an outage name internal addresses and files, which are not for the stack's owner."""
+    # The details of an outage name internal addresses and files, which are not for the stack's owner.
     return "the delegation service is unavailable" if isinstance(error, Unavailable) else str(error)
 
 

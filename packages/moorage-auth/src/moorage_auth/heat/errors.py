@@ -19,9 +19,10 @@ OUTAGE = "The delegation service or Keystone is unavailable; try again later."
 
 @contextmanager
 def as_heat_errors() -> Iterator[None]:
-    """An outage becomes status 500, since Heat has no 503, and a refusal 403.
+    """Convert delegation errors into Heat's exceptions.
 
-    Only Heat's own exceptions survive RPC, and only if they were created with keyword arguments.
+    An outage becomes status 500, since Heat has no 503, and a refusal becomes 403. Only Heat's own exceptions survive
+    RPC, and only if they were created with keyword arguments.
     """
     try:
         yield

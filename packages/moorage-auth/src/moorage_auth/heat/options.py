@@ -56,6 +56,9 @@ def grant_client(context: Any) -> GrantClient:
 
 
 def delegation_session(context: Any) -> Session:
-    """An update can wait twice for a hung service, and Heat's API waits only 60 seconds for the engine by default."""
+    """Create a session for the delegation service, with a timeout of its own.
+
+    An update can wait twice for a hung service, and Heat's API waits only 60 seconds for the engine by default.
+    """
     keystone = context.keystone_session
     return Session(session=keystone.session, verify=keystone.verify, timeout=CONF.service_grants.timeout)

@@ -31,7 +31,10 @@ def check_series(installed: str) -> None:
 
 
 def check_methods(*classes: type) -> None:
-    """A later release of a series, or a vendor's build, may have changed a wrapped method."""
+    """Raise Unsupported if a wrapped method of these classes has unexpected parameters.
+
+    A later release of a series, or a vendor's build, may have changed a wrapped method.
+    """
     for owner in classes:
         for name, expected in WRAPPED[owner.__name__].items():
             method = getattr(owner, name, None)

@@ -54,7 +54,10 @@ class GrantRow:
 
     @classmethod
     def of(cls, grant: Json, names: Mapping[str, str], *, revocable: bool = True) -> GrantRow:
-        """`names` has the names that the session knows, which are more current than those in the grant."""
+        """Build the table row of a grant.
+
+        `names` has the names that the session knows, which are more current than those in the grant.
+        """
         grantee = grant["grantee"]
         project = grant["target"]["project_id"]
         expires_at = parse_datetime(grant["expires_at"] or "")

@@ -103,7 +103,10 @@ class RevokeGrant(tables.DeleteAction):
 
 
 def _report_remaining(request: HttpRequest, workload: Workload, *, for_domain: bool) -> None:
-    """A workload keeps its access until its last grant is revoked."""
+    """Show a message about the grants that the workload still has.
+
+    A workload keeps its access until its last grant is revoked.
+    """
     values = {"name": workload.name}
     try:
         with api.client(request, for_domain=for_domain) as delegation:
@@ -131,7 +134,10 @@ def _time(moment: datetime | None) -> str:
 
 
 def _description_and_id(row: GrantRow) -> str:
-    """A workload's issuer and subject follow the ID, because only this column is wide enough for them."""
+    """Render the cell with a grant's description and ID.
+
+    A workload's issuer and subject follow the ID, because only this column is wide enough for them.
+    """
     identity = [(_("Issuer"), row.issuer), (_("Subject"), row.subject)] if row.workload else []
     lines = format_html_join("", '<div class="grant-identity">{}: {}</div>', identity)
     return str(format_html('{}<div class="grant-id">{}</div>{}', row.description or "", row.id, lines))

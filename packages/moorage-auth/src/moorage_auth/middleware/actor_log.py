@@ -47,7 +47,10 @@ class ActorLog:
             is_logged = True
 
         def log_and_start(status: str, headers: list[tuple[str, str]], *error: Any, **options: Any) -> Any:
-            """Some APIs assign the request ID only behind the filter."""
+            """Log the request, and then start the response.
+
+            The request ID is read from the response, because some APIs assign it only behind the filter.
+            """
             request_ids = (value for name, value in headers if name.lower() == "x-openstack-request-id")
             log(status[:3], next(request_ids, None))
             return start_response(status, headers, *error, **options)

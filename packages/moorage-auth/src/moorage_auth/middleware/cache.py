@@ -46,7 +46,7 @@ class Cache(Generic[T]):
         self._locks = [threading.Lock() for _ in range(64)]
 
     def get(self, key: str, max_age: float, *arguments: object) -> T:
-        """On a miss, call `load(key, *arguments)`."""
+        """Return the cached value if it is recent enough, or else call `load(key, *arguments)`."""
         if (value := self._values.get(key, max_age)) is not None:
             return value
         with self._locks[hash(key) % len(self._locks)]:

@@ -51,7 +51,10 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         self._resolve_tokens = options["resolve_tokens"]
 
     def _create_transport(self, options: dict[str, Any]) -> Transport:
-        """Fall back on `auth_token`'s options, except `insecure`: this connection supplies the signing keys."""
+        """Create the transport to the delegation service.
+
+        It falls back on `auth_token`'s options, except `insecure`, because this connection supplies the signing keys.
+        """
         return GuardedTransport(
             options["endpoint"] or options["public_endpoint"],
             verify=options["cafile"] or True,
@@ -78,7 +81,10 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         return response
 
     def fetch_token(self, token: str, allow_expired: bool = False) -> Json:
-        """`allow_expired` is set if a valid service token came with the request."""
+        """Validate a delegated token, or pass any other token on to `auth_token`.
+
+        `allow_expired` is set if a valid service token came with the request.
+        """
         try:
             body = self._validate_delegated(token, allow_expired)
         except TokenRejected as error:
@@ -111,7 +117,10 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         return self._resolver.refresh(token, body) if self._resolve_tokens else body
 
     def _check_expired(self, token: str, claims: Json) -> Json:
-        """Only the delegation service can extend a token's life, because that needs the live checks."""
+        """Ask the delegation service whether an expired token is still acceptable.
+
+        Only the delegation service can extend a token's life, because that needs the live checks.
+        """
         try:
             return self._resolver.check_expired(token, claims, v3_token(claims), self._auth.get_token(self._session))
         except Unavailable as error:
@@ -123,7 +132,10 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
 
 
 def _with_aliases(service_types: list[str]) -> list[str]:
-    """A token spells a type as the catalog does, such as volumev3 for block-storage."""
+    """The service types and all their aliases.
+
+    A token spells a type as the catalog does, such as volumev3 for block-storage.
+    """
     authority = ServiceTypes(warn=False)
     aliases = {alias for name in service_types for alias in authority.get_all_types(name)}
     return sorted({*service_types, *aliases})

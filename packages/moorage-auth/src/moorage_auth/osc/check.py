@@ -111,7 +111,10 @@ class CheckGrants(command.Command):
 
 
 def _read_token(path: str) -> _Token:
-    """Errors quote neither the content nor the path, which may be the token itself by mistake."""
+    """Read one JWT from a file.
+
+    Errors quote neither the content nor the path, which may be the token itself by mistake.
+    """
     content = read_file("--token-file", path)
     if not (parts := _JWT.fullmatch(content.decode("ascii", "replace").strip())):
         raise CommandError("--token-file: must hold one JWT, with or without its signature. Remove any other text.")

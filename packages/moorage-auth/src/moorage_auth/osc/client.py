@@ -116,6 +116,9 @@ class Client:
 
 
 def _confirm(response: Response) -> None:
-    """A proxy's redirect or maintenance page must not pass for a revocation."""
+    """Raise InvalidResponse unless the status is 204.
+
+    A proxy's redirect or maintenance page must not pass for a revocation.
+    """
     if response.status_code != 204:
         raise InvalidResponse(response)

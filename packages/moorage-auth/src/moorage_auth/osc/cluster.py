@@ -41,11 +41,14 @@ class Cluster:
             raise CommandError(f"--kubeconfig: {_DISCOVERY} names no issuer. Check the server's address.") from None
 
     def keys(self) -> list[Json]:
-        """The advertised `jwks_uri` is never used, because the kubeconfig does not vouch for that host."""
+        """Fetch the cluster's public signing keys from its API server.
+
+        The advertised `jwks_uri` is never used, because the kubeconfig does not vouch for that host.
+        """
         return public_keys(self._get(_KEYS), f"--kubeconfig: {_KEYS}")
 
     def lacks_service_account(self, namespace: str, name: str) -> bool:
-        """False if the user may not read it."""
+        """Whether the service account is known not to exist. The result is False if the user may not read it."""
         options = [f"--namespace={namespace}", "--ignore-not-found", "--output=name"]
         return self._try_kubectl(["get", f"serviceaccount/{name}", *options]) == b""
 

@@ -42,7 +42,10 @@ def _resolving_names() -> Iterator[None]:
 
 @_resolving_names()
 def _find_service(client: Client, text: str | None) -> str | None:
-    """The API checks an ID, which may be that of a disabled service."""
+    """Resolve a service's name to its ID.
+
+    An ID is returned unchanged for the API to check, because it may be that of a disabled service.
+    """
     return text if text is None or looks_like_id(text) else client.lookup().service("<service>", text)
 
 

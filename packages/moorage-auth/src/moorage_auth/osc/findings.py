@@ -21,7 +21,7 @@ class Finding(NamedTuple):
 
 
 def printable(text: str) -> str:
-    """Text that other users choose must not control the terminal."""
+    """Escape the characters that are not printable. Text that other users choose must not control the terminal."""
     return "".join(character if character.isprintable() else ascii(character)[1:-1] for character in text)
 
 
@@ -37,7 +37,7 @@ def judge_comparison(comparison: Json) -> Iterator[Finding]:
 
 
 def _judge_grant(grant: Json, active: Json | None) -> list[Finding]:
-    """`active` is the grant that a login with the token uses."""
+    """The findings about one grant. `active` is the grant that a login with the token uses."""
     subject = f"grant {grant['id']} from {grant['grantor']}"
     faults = _faults(grant)
 

@@ -49,7 +49,7 @@ def looks_like_id(text: str) -> bool:
 
 
 def only_match(option: str, kind: str, text: str, ids: Iterable[str], fix: str = _CHECK) -> str:
-    """`fix` applies if there is none."""
+    """Return the only ID, or raise if there are several or none. `fix` is the advice if there is none."""
     found = sorted(set(ids))
     if not found:
         raise Unknown(option, f"no {kind} that you can see has the name or ID {text!r}", fix)
@@ -68,7 +68,10 @@ class Lookup:
         self.warnings: list[str] = []
 
     def for_filter(self, find: Callable[[str, str], str], option: str, text: str) -> str:
-        """Only warn about the ID of something deleted. Scripts list its grants to confirm that none is left."""
+        """Resolve the value of a filter with `find`, but only warn about an unknown ID.
+
+        It may be the ID of something deleted, whose grants a script lists to confirm that none is left.
+        """
         try:
             return find(option, text)
         except Unknown as unknown:
@@ -118,7 +121,10 @@ class Lookup:
         return next(iter(project_ids), default_project_id), name
 
     def check_workload(self, project_id: str | None, name: str) -> None:
-        """A workload exists only through its grants, so a misspelled name looks like one that has none."""
+        """Refuse an empty workload name, and warn if the user can see no grant of the workload.
+
+        A workload exists only through its grants, so a misspelled name looks like one that has none.
+        """
         if not name:
             raise Unresolved("--workload", "is empty", "Give a name")
         if not self._has_grant(workload=name, project_id=project_id):
@@ -150,7 +156,10 @@ class Lookup:
         return only_match(option, kind, text, ids)
 
     def _ids_by_name(self, kind: str, text: str) -> list[str]:
-        """`NAME@DOMAIN` selects a domain, but a name can also be an email address."""
+        """The IDs of the objects of this kind that are named `text`.
+
+        `NAME@DOMAIN` selects a domain, but a name can also be an email address.
+        """
         name, _, domain = text.rpartition("@")
         domain_ids = self._domain_ids(domain) if name else []
         if domain_ids:
@@ -189,7 +198,10 @@ class Lookup:
         return {id: name for id, name in names.items() if id}
 
     def _grantee_names(self, name: str) -> Iterable[tuple[str, str | None]]:
-        """Unlike the delegatable services, these include disabled ones."""
+        """Yield the client ID and name of each service that has a visible grant under this name.
+
+        Unlike the delegatable services, these include disabled ones.
+        """
         for grant in self._grants(grantee_name=name):
             if client_id := grant["grantee"].get("client_id"):
                 yield client_id, grant["grantee_name"]

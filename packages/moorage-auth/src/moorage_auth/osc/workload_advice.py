@@ -92,7 +92,10 @@ def rotating_keys(grantee: Json) -> str:
 
 
 def older_grants(grants: list[Json], new: Json) -> str:
-    """A user who grants again with fewer roles must learn that this alone narrows nothing."""
+    """Describe the workload's older grants and how they affect the new one, or return "" if there are none.
+
+    A user who grants again with fewer roles must learn that this alone narrows nothing.
+    """
     if not grants:
         return ""
 
@@ -140,7 +143,10 @@ def after_refusal(message: str, grantee: Json) -> str | None:
 
 
 def remaining_grants(workload: Workload, grants: list[Json], *, sees_all: bool) -> str:
-    """`grants` are the workload's enabled grants that the user can see."""
+    """Describe the grants that a workload still has after a revocation.
+
+    `grants` are the workload's enabled grants that the user can see.
+    """
     name = workload.name
     if grants:
         lines = [f"These grants of the workload {name} remain:", *map(_describe, grants)]

@@ -76,7 +76,10 @@ def workload_grantee(arguments: argparse.Namespace) -> Json | None:
 
 
 def missing_service_account(arguments: argparse.Namespace) -> str:
-    """This is only a warning, because the account may be created after the grant."""
+    """Return a warning if the cluster lacks the service account, or else "".
+
+    This is only a warning, because the account may be created after the grant.
+    """
     if not arguments.kubeconfig:
         return ""
 
@@ -118,7 +121,7 @@ def _read_keys(path: str) -> list[Json]:
 
 
 def _not_empty(text: str) -> str:
-    """kubectl takes an empty value for its default, which may be another cluster."""
+    # kubectl takes an empty value for its default, which may be another cluster.
     if not text:
         raise argparse.ArgumentTypeError("must not be empty")
     return text

@@ -135,7 +135,7 @@ class DelegationPlugin(BaseIdentityPlugin):
         return {**elements, **dataclasses.asdict(self._credentials)}
 
     def get_auth_state(self) -> None:
-        """Delegated tokens are never exported to a keyring or cache."""
+        """Return None, so that delegated tokens are never exported to a keyring or cache."""
 
     def __getstate__(self) -> NoReturn:
         raise TypeError(f"{type(self).__name__} holds tokens and cannot be pickled; store its options instead")

@@ -86,7 +86,10 @@ class SvidRequests:
         """The JWT-SVID of the last attempt that failed."""
 
     def send(self, transport: Transport, request: Callable[[dict[str, str]], tuple[int, Json]]) -> tuple[int, Json]:
-        """`request` gets the result of `Credentials.assertion`."""
+        """Send a request with this service's credentials, using the transport's failover.
+
+        `request` gets the result of `Credentials.assertion`.
+        """
 
         def attempt() -> tuple[int, Json]:
             assertion = self._credentials.assertion(self._audience, transport.timeout)
