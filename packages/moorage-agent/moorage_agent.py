@@ -283,7 +283,7 @@ def github_source(audience: str) -> Callable[[], str]:
 
 
 def read_claims(token: str) -> dict[str, Any]:
-    """The signature is not verified: that is the service's job."""
+    """Decode the claims of a JWT. The signature is not verified: that is the service's job."""
     parts = re.fullmatch(r"[\w-]+\.([\w-]+)\.[\w-]+\s*", token, re.ASCII)
     try:
         claims = parse_json(base64.urlsafe_b64decode(parts[1] + "==")) if parts else None
@@ -296,7 +296,10 @@ def read_claims(token: str) -> dict[str, Any]:
 
 
 def explain_refusal(claims: dict[str, Any], name: str, now: float) -> str:
-    """The service gives a reason only if a grant matches the token, so name the likely cause here."""
+    """Describe the likely cause of a refused login.
+
+    The service itself gives a reason only if a grant matches the token.
+    """
     times = [claims.get("iat"), claims.get("exp"), claims.get("nbf", 0)]
     numbers = [value for value in times if isinstance(value, (int, float)) and abs(value) < 2**53]
     if len(numbers) < len(times):
@@ -331,7 +334,6 @@ class Workload:
     def __init__(
         self, url: str, token_file: Path | None, ca_file: str | None, retry_seconds: int = RETRY_SECONDS
     ) -> None:
-        """Without a token file, tokens come from GitHub."""
         parts = re.fullmatch(r"([^?#]+)/v4/workloads/([\w.-]+)/([\w-]+)", url, re.ASCII)
         if not parts:
             raise AgentError("URL: must be https://HOST/v4/workloads/PROJECT_ID/NAME. Copy it from the grant")
@@ -342,6 +344,7 @@ class Workload:
         self._tokens_url = endpoint + TOKENS_PATH
         self._service = Upstream(endpoint, "URL", "OS_CACERT", ca_file)
         self._retry_seconds = retry_seconds
+        # Without a token file, tokens come from GitHub.
         self._read_token = file_source(token_file) if token_file else github_source(url)
 
     def current_token(self) -> tuple[str, dict[str, Any]]:
@@ -376,7 +379,10 @@ class Workload:
         return response
 
     def validate(self, query: str, headers: dict[str, str]) -> Response:
-        """gophercloud looks its token up where it logged in. The agent adds no credential of its own."""
+        """Forward a token validation request to the delegation service.
+
+        gophercloud looks its token up where it logged in. The agent adds no credential of its own.
+        """
         return with_retries(lambda: self._service.send(self._tokens_url + query, headers), self._retry_seconds)
 
 
