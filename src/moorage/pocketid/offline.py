@@ -71,7 +71,10 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
 
 
 def _existing_claim(instance: PocketIDInstance) -> Live:
-    """Assume that the claim exists. It is often created elsewhere, and nothing is rendered from its content."""
+    """A placeholder for the existing claim that the spec names, if any.
+
+    The claim is assumed to exist. It is often created elsewhere, and nothing is rendered from its content.
+    """
     name = instance.spec.volume.existing_claim
     return {("PersistentVolumeClaim", name): {"metadata": {"name": name}}} if name else {}
 

@@ -53,7 +53,10 @@ def _settings(client: Client) -> JsonObject:
 
 
 def _plain_settings(client: Client, *, standard_only: bool) -> JsonObject:
-    """Leave out defaults. An invalid lifetime such as 0 is kept, so that the validation error names it."""
+    """The client's settings that differ from their defaults, by manifest field.
+
+    An invalid lifetime such as 0 is kept, so that the validation error names it.
+    """
     return {
         setting.field: client.raw[setting.api_name]
         for setting in SETTINGS

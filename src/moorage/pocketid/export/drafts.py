@@ -60,7 +60,10 @@ def omit_empty(**members: Any) -> JsonObject:
 
 
 def user_draft(user: User, name: str) -> Drafted:
-    """API keys are omitted because only their owner can list them."""
+    """Draft the spec for a user, or explain why the user cannot be declared.
+
+    API keys are omitted because only their owner can list them.
+    """
     if user.ldap_id:
         return DIRECTORY
     joined = " ".join(filter(None, (user.first_name, user.last_name)))
@@ -88,7 +91,10 @@ def _value(text: str | None, default: str = "") -> JsonObject | None:
 
 
 def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) -> Drafted:
-    """Reference members by resource where possible, otherwise by username."""
+    """Draft the spec for a group, unless it comes from LDAP.
+
+    Members are referenced by resource where possible, and otherwise by username.
+    """
     if group.ldap_id:
         return DIRECTORY
     members = sorted(group.users or ())
@@ -105,7 +111,7 @@ def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) 
 
 
 def api_draft(api: Api, name: str) -> Draft:
-    """`cimdAccess` is written even when false, because unset means unmanaged."""
+    """Draft the spec for an API. `cimdAccess` is written even when false, because unset means unmanaged."""
     spec = omit_empty(
         resource=api.resource,
         name=None if api.name == name else api.name,

@@ -58,7 +58,10 @@ async def list_inventory(remote: PocketID) -> Inventory:
 
 
 async def full_inventory(remote: PocketID) -> Inventory:
-    """Also fetch the details that lists omit. Objects deleted in the meantime are skipped."""
+    """Fetch the server's inventory, including the details that lists omit.
+
+    Objects that are deleted in the meantime are skipped.
+    """
     first = await list_inventory(remote)
     restricted = [item.id for item in first.clients if item.is_group_restricted]
     fresh = await _fetch_each(restricted, remote.get_oidc_client)

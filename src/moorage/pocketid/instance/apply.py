@@ -131,7 +131,7 @@ async def _perform(
 
 
 def _generate_key() -> SecretText:
-    """32 random letters and digits: 190 bits."""
+    """Generate a key of 32 random letters and digits, which is 190 bits."""
     return SecretText("".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)))
 
 

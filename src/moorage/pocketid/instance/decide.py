@@ -44,7 +44,10 @@ def api_key_exists(state: InstanceState) -> Decision:
 
 
 def server_responds(state: InstanceState) -> Decision:
-    """Poll without backoff, because the instance probes on behalf of all its clients."""
+    """Wait if the server's probe failed.
+
+    This polls without backoff, because the instance probes on behalf of all its clients.
+    """
     match state.probe:
         case ProbeFailure(FailureKind.UNREACHABLE, message, 0.0):
             return Waiting("Unreachable", message, after=UNREACHABLE_POLL)

@@ -33,7 +33,7 @@ def checks_of(state: InstanceState) -> tuple[Check, ...]:
 
 
 def _without_pod(state: InstanceState) -> tuple[Check, ...]:
-    """A pod that is only starting is no failure."""
+    """The health checks of an instance that has no running pod. A pod that is only starting is no failure."""
     if state.deployed is None or not state.deployed.failure:
         return ()
     return (Check(_SERVER, Result.UNREACHABLE, "Unreachable", state.deployed.failure, state.url),)

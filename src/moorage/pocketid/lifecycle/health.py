@@ -13,7 +13,10 @@ _MATCHES: Final = (Check(_NAME, Result.PASSED, "Reconciled"),)
 
 
 def checks_of(binding: InstanceBinding, *, matches: bool) -> tuple[Check, ...]:
-    """`matches` means that this reconcile found the object as declared."""
+    """The health checks of a resource, derived from the state of its instance.
+
+    `matches` means that this reconcile found the object as declared.
+    """
     instance = binding.info
     if instance is None:
         return ()

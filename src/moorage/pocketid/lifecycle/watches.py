@@ -32,7 +32,10 @@ def instance_watch(kind: Kind[Any]) -> Watch:
 
 
 def _instance_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """Ignore the rotation time, which clients write themselves, and the Ready message."""
+    """Whether an instance changed in a way that concerns its dependents.
+
+    This ignores the rotation time, which clients write themselves, and the Ready message.
+    """
     return _watched_fields(old) != _watched_fields(new)
 
 

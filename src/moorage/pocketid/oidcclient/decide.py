@@ -68,7 +68,10 @@ def decide(state: ClientState) -> Plan | Outcome | Finalized:
 
 
 def _current_part(state: ClientState) -> int:
-    """Resume at the part in progress. Earlier parts are checked again after the readback."""
+    """The index of the part in progress, at which the decision resumes.
+
+    Earlier parts are checked again after the readback.
+    """
     if not state.done or (part := state.done[-1].part) in (Part.IDENTITY, Part.LOOKUP):
         return 0
     return list(PARTS).index(Part.SECRET if part is Part.DECLARED else part)
@@ -100,7 +103,11 @@ def _faults(state: ClientState) -> Iterator[Decision]:
 
 
 def _combined_outcome(results: list[Decision], state: ClientState) -> Outcome:
-    """Prefer a failure, which uses the queue's backoff. Otherwise return the first outcome with the shortest wait."""
+    """Combine the outcomes of the parts into one.
+
+    A failure is preferred, because it uses the queue's backoff. Otherwise the result is the first outcome, with the
+    shortest of the waits.
+    """
     found = [item for item in results if isinstance(item, Done | Waiting | Stalled | Failed)]
     if not found:
         return Done(after=_requeue_after(state))

@@ -75,7 +75,10 @@ def client_is_available(state: ClientState) -> Decision:
 
 
 def delete_client(state: ClientState) -> Decision:
-    """Pocket-ID also removes its secrets, grants and SCIM provider. The credentials Secret is garbage collected."""
+    """Plan the client's deletion from Pocket-ID.
+
+    Pocket-ID also removes its secrets, grants and SCIM provider. The credentials Secret is garbage collected.
+    """
     return DeleteClient(_id(state))
 
 

@@ -89,7 +89,10 @@ def _ready(state: ClientState, outcome: Outcome) -> Condition:
 
 
 def _lacks_callback(state: ClientState) -> bool:
-    """Pocket-ID does not learn a callback URL at the first login. A client for machines or devices needs none."""
+    """Whether the client on the server has no callback URL.
+
+    Pocket-ID does not learn a callback URL at the first login. A client for machines or devices needs none.
+    """
     found = state.found
     return found is not None and found.whole and not found.raw.get("callbackURLs")
 
@@ -141,7 +144,7 @@ def _deferred(state: ClientState) -> list[Event]:
 
 
 def _deletion_report(state: ClientState, outcome: Outcome) -> Report:
-    """Stay Ready while deletion waits only for a group."""
+    """The report for a client that is being deleted. It stays Ready while deletion waits only for a group."""
     if isinstance(outcome, Waiting) and outcome.reason == BLOCKED:
         ready = conditions.true(READY, BLOCKED, outcome.message)
     elif isinstance(outcome, Waiting | Failed | Stalled):

@@ -182,7 +182,10 @@ def error_of(
 
 
 def _kind(status: int, reason: str, fields: tuple[FieldFault, ...]) -> type[PocketIDError]:
-    """Prefer the envelope's code to the status. A 404 without one means a missing route, not a missing object."""
+    """Choose the exception class for an error response.
+
+    The envelope's code is preferred to the status. A 404 without one means a missing route, not a missing object.
+    """
     known = _BY_REASON.get(reason)
     if known is Refused and fields and {item.field for item in fields} <= _LOGO_FIELDS:
         return LogoRefused

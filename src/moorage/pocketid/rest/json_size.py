@@ -22,7 +22,10 @@ _SHORT: Final = 64
 
 
 def decoded_size(body: bytes) -> int:
-    """Overestimate with 64 bytes per value and 256 per object. Length alone misleads: `[],` expands twentyfold."""
+    """Estimate the memory that a JSON body needs once it is decoded.
+
+    This overestimates, with 64 bytes per value and 256 per object. Length alone misleads: `[],` expands twentyfold.
+    """
     weight = len(body) + 64 * (body.count(b",") + body.count(b"[")) + 256 * body.count(b"{")
     if weight > MAX_DECODED_SIZE or (body.isascii() and b"\\u" not in body):
         return weight

@@ -119,7 +119,10 @@ class MemoryBudget:
             self._eviction_candidate().evict_because(reason)
 
     def _eviction_candidate(self) -> ServerUsage:
-        """Prefer unused servers, then those used only by heavy namespaces, then the largest."""
+        """Choose the server whose cached data is evicted next.
+
+        Unused servers come first, then those used only by heavy namespaces, then the largest.
+        """
         users, taken = self.users(), dict[str, int]()
         for usage in self.servers.values():
             for namespace in users.get(usage.url, ()):

@@ -129,7 +129,7 @@ class Caller:
 
     @property
     def reader(self) -> str:
-        """Identifies the API key by a digest that differs between processes."""
+        """A digest that identifies the API key. It differs between processes."""
         return concealed_digest(self._server.api_key.reveal(), _DIGEST_KEY)
 
     async def request_json(self, call: Call) -> Any:
@@ -205,7 +205,7 @@ class Caller:
         return self._http.server(self.url, None if ca is None else _trusted(ca, self._server.any_name))
 
     def _request(self, call: Call) -> calls.Call:
-        """Leave the path unchanged, since encoding it again would alter IDs."""
+        # The path is left unchanged, since encoding it again would alter IDs.
         target = f"{call.path}?{urlencode(call.params)}" if call.params else call.path
         return calls.Call(
             call.method, target, self._headers(call), None if call.body is None else wire.dumps(call.body)

@@ -99,7 +99,10 @@ class Users(Caller):
         return {}
 
     async def _session_of(self, id: str) -> SecretText:
-        """Reuse the session. The server allows one login per ten seconds, so a second would fail every reconcile."""
+        """Return the user's session, logging in only if there is none yet.
+
+        The server allows one login per ten seconds, so a second login would fail every reconcile.
+        """
         if id not in self._sessions:
             self._sessions[id] = await self._logged_in(id)
         return self._sessions[id]

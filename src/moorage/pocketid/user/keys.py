@@ -69,7 +69,7 @@ def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
 
 
 def parse_key_secret(secret: JsonObject, *, foreign: bool) -> KeySecret:
-    """A malformed annotation counts as empty."""
+    """Parse a Secret that holds a user's API keys. A malformed annotation counts as empty."""
     name = secret["metadata"]["name"]
     data = secret.get("data") or {}
     if foreign:

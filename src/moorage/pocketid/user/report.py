@@ -38,7 +38,7 @@ def report(state: UserState, outcome: Outcome) -> Report:
 
 
 def _status(state: UserState) -> dict[str, Any]:
-    """For a user that the namespace may not manage, report only the remaining keys."""
+    """The status fields of a user. If the namespace may not manage the user, only the remaining keys are reported."""
     user = state.owned
     end = state.link_until
     if user is None:

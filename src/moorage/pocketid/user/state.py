@@ -248,6 +248,9 @@ def _joined(values: Values) -> str | None:
 
 
 def _placeholder_email(username: str) -> str:
-    """Usernames may contain "@" and "..", which an address cannot. They never contain "+"."""
+    """Derive a placeholder email address from a username.
+
+    Usernames may contain "@" and "..", which an address cannot. They never contain "+".
+    """
     local = re.sub(r"\.(?=\.)", ".+", username.replace("@", "+"))
     return f"{local}@{PLACEHOLDER}"

@@ -71,7 +71,10 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
 
 
 def _follows_every_release(image: str) -> bool:
-    """An image without a tag is `latest`, and a digest pins any tag."""
+    """Whether the image's tag moves with every release.
+
+    An image without a tag is `latest`, and a digest pins any tag.
+    """
     return "@" not in image and tag_of(image).partition("-")[0] in ("", "latest", "next")
 
 

@@ -59,7 +59,10 @@ def stop_if_refused(_state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def server_would_start(state: InstanceState, _deployed: WorkloadState) -> Decision:
-    """The old pod stops before the new one starts, so a setting that the server rejects means an outage."""
+    """Stall if the server would reject its settings at startup.
+
+    The old pod stops before the new one starts, so a setting that the server rejects means an outage.
+    """
     errors = "; ".join(error.message for error in startup_errors(state.instance))
     return Stalled("InvalidSettings", errors) if errors else None
 
@@ -88,7 +91,10 @@ def _pod_reads_key(state: InstanceState) -> bool:
 
 
 def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Never regenerate a lost key while data exists, because the data would become unreadable."""
+    """Decide whether to create the missing Secret of the encryption key, and from which value.
+
+    A lost key is never regenerated while data exists, because the data would become unreadable.
+    """
     declared = declared_key(state, deployed)
     if isinstance(declared, str):
         return Waiting("SecretNotFound", declared, after=MISSING_INPUT_POLL)

@@ -83,7 +83,7 @@ def _host(url: object) -> str:
 
 
 def _on_volume(instance: PocketIDInstance, path: object) -> str:
-    """The volume moves with its mount point."""
+    """The path relative to the volume's mount point, if it is below it. The volume moves with its mount point."""
     return str(path).removeprefix(instance.spec.volume.path.rstrip("/") + "/")
 
 

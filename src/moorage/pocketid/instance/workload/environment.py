@@ -94,7 +94,10 @@ def _settings(spec: Spec) -> Iterator[Variable]:
 
 
 def _email_modes(spec: Spec) -> Iterator[Variable]:
-    """Pocket-ID 2.19 replaced two flags with modes, which older versions ignore. These are the modes it migrates to."""
+    """Yield the mode variables that correspond to the legacy email flags, unless the spec sets a mode.
+
+    Pocket-ID 2.19 replaced two flags with modes, which older versions ignore. These are the modes that it migrates to.
+    """
     email = spec.email_notifications
     if email is not None and email.login_notification and email.login_notification_mode is None:
         yield Variable(
@@ -117,7 +120,7 @@ def _telemetry(spec: Spec) -> Iterator[Variable]:
 
 
 def passkey_variable(key: str) -> str:
-    """`userVerification` becomes WEBAUTHN_USER_VERIFICATION."""
+    """The environment variable of a passkey setting, such as WEBAUTHN_USER_VERIFICATION for `userVerification`."""
     return f"WEBAUTHN_{_CAMEL_BOUNDARY.sub('_', key).upper()}"
 
 

@@ -11,7 +11,10 @@ from moorage.schema.fielderror import FieldError, forbidden
 
 
 def too_new_for(image: str, spec: Spec) -> Iterator[FieldError]:
-    """A tag without a minor version, such as `v2`, is assumed to be new enough."""
+    """Yield an error for each field in use that the image's version would ignore.
+
+    A tag without a minor version, such as `v2`, is assumed to be new enough.
+    """
     version = Version.of_image(image)
     if version.number is None or version.number >= (2, 19, 0):
         return

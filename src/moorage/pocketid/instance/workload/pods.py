@@ -69,7 +69,10 @@ def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
 
 
 def _default_resources(merged: JsonObject) -> None:
-    """Applied after the merge, because a default limit could be lower than a request in `podTemplate`."""
+    """Set default resources on the server's container if it has none.
+
+    This is applied after the merge, because a default limit could be lower than a request in `podTemplate`.
+    """
     with suppress(AttributeError, KeyError, TypeError):  # podTemplate has no schema; the API server names the fault
         server_container(merged).setdefault("resources", _RESOURCES)
 
@@ -138,7 +141,10 @@ def _container(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject
 
 
 def _probes(instance: PocketIDInstance) -> JsonObject:
-    """Allow ten minutes for startup, which may migrate a large database."""
+    """The container's declared probes, or their defaults.
+
+    The default allows ten minutes for startup, which may migrate a large database.
+    """
     spec = instance.spec
     lookup: JsonObject = {"path": "/healthz", "port": PUBLIC}
     if spec.tls is not None:

@@ -38,7 +38,10 @@ def pod_context(instance: PocketIDInstance) -> JsonObject:
 
 
 def container_context(instance: PocketIDInstance) -> JsonObject:
-    """Relax only the defaults with which Kubernetes would refuse the declared fields, or the image could not start."""
+    """Build the container's security context from the defaults and the declared fields.
+
+    A default is relaxed only if Kubernetes would otherwise refuse the declared fields, or the image could not start.
+    """
     declared = instance.spec.container_security_context or {}
     defaults = dict(_CONTAINER)
     if _is_root(declared):
@@ -91,5 +94,5 @@ def _is_root(context: JsonObject) -> bool:
 
 
 def _merged(defaults: JsonObject, declared: JsonObject) -> JsonObject:
-    """A declared null removes a default."""
+    # A declared null removes a default.
     return {name: value for name, value in {**defaults, **declared}.items() if value is not None}

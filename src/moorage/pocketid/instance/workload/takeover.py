@@ -124,7 +124,7 @@ def inherited_settings_are_recorded(state: InstanceState, deployed: WorkloadStat
 
 
 def data_stays_mounted(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
-    """Do not restart another operator's server on an empty volume."""
+    """Stall a takeover that would restart another operator's server on an empty volume."""
     live = _workload(state, deployed)
     spec = state.instance.spec
     if live is None or not is_takeover(state, deployed):

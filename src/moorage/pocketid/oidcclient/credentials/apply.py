@@ -122,7 +122,7 @@ async def _perform_step(state: ClientState, remote: PocketID, id: str, plan: Cha
 
 
 async def _delete_secret(remote: PocketID, id: str, secret: str) -> None:
-    """Ignore NotFound. If the whole client is gone, the readback detects it."""
+    # If the whole client is gone, the readback detects it.
     with contextlib.suppress(NotFound):
         await remote.delete_oidc_client_secret(id, secret)
 

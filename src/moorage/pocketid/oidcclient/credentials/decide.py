@@ -62,14 +62,20 @@ def finish_rename(state: ClientState) -> Decision:
 
 
 def request_is_accepted(state: ClientState) -> Decision:
-    """Accept the request before generating, or every interrupted reconcile would generate another secret."""
+    """Accept a new request to regenerate a managed secret.
+
+    This comes before generating, or every interrupted reconcile would generate another secret.
+    """
     if state.secrets is None or state.secrets.mode is not Mode.MANAGED or not regeneration.is_new(state.annotations):
         return None
     return AcceptRequest(regeneration.accepted(state.history))
 
 
 def lock_scheduled_rotation(state: ClientState) -> Decision:
-    """Recheck the spacing under a lock, because clients that are due together all observed it as elapsed."""
+    """Take the rotation lock before a scheduled rotation, if the instance has a minimum spacing.
+
+    The spacing is rechecked under the lock, because clients that are due together all observed it as elapsed.
+    """
     if (
         state.instance is None
         or not state.instance.min_spacing

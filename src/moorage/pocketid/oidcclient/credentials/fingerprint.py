@@ -27,7 +27,7 @@ class SecretFingerprint:
 
     @classmethod
     def parse(cls, text: str) -> SecretFingerprint:
-        """Accept any text, because users can edit the annotation."""
+        """Parse the annotation. Any text is accepted, because users can edit it."""
         secret_id, _, digest = text.partition(" ")
         return cls(secret_id, digest)
 

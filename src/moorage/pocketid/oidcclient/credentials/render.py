@@ -133,7 +133,10 @@ def _value(secret: JsonObject, client: PocketIDOIDCClient) -> SecretText | None:
 
 
 def _value_key(secret: JsonObject, client: PocketIDOIDCClient) -> str:
-    """Prefer the recorded key name, because the spec may have reassigned it."""
+    """The key under which the Secret holds the client secret.
+
+    The recorded name is preferred, because the spec may have reassigned it.
+    """
     if name := annotations_of(secret).get(VALUE_KEY):
         return name
     recorded = client.status.credentials

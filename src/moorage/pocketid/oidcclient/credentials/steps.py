@@ -135,7 +135,10 @@ def retire_superseded(secrets: Secrets) -> Decision:
 
 
 def push_declared_value(secrets: Secrets) -> Decision:
-    """Push on a new revision, or if no secret is known to hold the value. Older copies then count as replaced."""
+    """Push the declared value on a new revision, or if no secret is known to hold it.
+
+    Older copies then count as replaced.
+    """
     if secrets.declared is None:
         return None
     if (created := secrets.new_secret) is not None:
@@ -171,12 +174,15 @@ def retire_duplicates(secrets: Secrets) -> Decision:
 
 
 def retire_if_initial(secrets: Secrets) -> Decision:
-    """Secrets are managed externally in this mode, except on a new client before the first one is stored."""
+    """Retire superseded secrets only while the client's initial secret is pending.
+
+    Secrets are managed externally in this mode, except on a new client before the first one is stored.
+    """
     return retire_superseded(secrets) if secrets.initial_secret_pending else None
 
 
 def retire_if_declared(secrets: Secrets) -> Decision:
-    """An unusable declared value replaces nothing."""
+    """Retire superseded secrets if the declared value is usable. An unusable declared value replaces nothing."""
     return retire_superseded(secrets) if secrets.declared is not None else None
 
 

@@ -25,7 +25,10 @@ def weakened_settings(state: ClientState) -> list[str]:
 
 
 def _weakened(state: ClientState, client: Client) -> Iterator[str]:
-    """The API server fills in defaults, so a field at its default value counts as omitted."""
+    """Yield the spec settings that are needed so that adoption does not weaken the client's security.
+
+    The API server fills in defaults, so a field at its default value counts as omitted.
+    """
     desired = managed_fields(state, client)
     spec = state.client.spec
 

@@ -194,7 +194,10 @@ def _record_unsupported(
 
 
 async def _groups(state: ClientState, remote: PocketID, cache: ServerCache, plan: SetGroups) -> ClientState:
-    """The response omits groups, so assume the request's until the readback."""
+    """Set the groups that may use the client.
+
+    The response omits groups, so those of the request are assumed until the readback.
+    """
     assert state.found is not None
     await remote.update_oidc_client_allowed_groups(_id(state), plan.ids)
     client = replace(state.found, groups=tuple(GroupName(id, "") for id in plan.ids), group_count=len(plan.ids))

@@ -60,7 +60,7 @@ def id_is_path_safe(state: ClientState) -> Decision:
 
 
 def spec_is_within_size(state: ClientState) -> Decision:
-    """Catch resources that predate the size limit or bypassed admission."""
+    """Stall if the spec exceeds the size limit. Such a resource predates the limit or bypassed admission."""
     found = excess(state.client.spec)
     return None if found is None else Stalled(Part.IDENTITY.reason, f"{found.path} {found.why}")
 

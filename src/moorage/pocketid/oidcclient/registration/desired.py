@@ -84,7 +84,10 @@ def _identities(state: ClientState, client: Client | None) -> list[JsonObject]:
 
 
 def sendable(state: ClientState, identity: JsonObject) -> bool:
-    """A server that drops `publicKeys` would trust the issuer's JWKS URL instead, so such identities are withheld."""
+    """Whether a federated identity can safely be sent to this server.
+
+    A server that drops `publicKeys` would trust the issuer's JWKS URL instead, so such identities are withheld.
+    """
     return "publicKeys" not in identity or supports(state, Feature.PUBLIC_KEYS)
 
 
@@ -106,7 +109,10 @@ def supports(state: ClientState, feature: Feature) -> bool:
 
 
 def create_body(state: ClientState) -> JsonObject:
-    """Omit logos, since the server commits before downloading them. Pending groups restrict the client to nobody."""
+    """Build the body of the request that creates the client.
+
+    Logos are omitted, since the server commits before downloading them. Pending groups restrict the client to nobody.
+    """
     body = {"callbackURLs": [], "logoutCallbackURLs": [], **managed_fields(state), "name": initial_name(state)}
     if state.groups.restricted is None:
         body["isGroupRestricted"] = True

@@ -43,7 +43,10 @@ async def find_client(state: ClientState, remote: PocketID, cache: ServerCache) 
 
 
 def _must_be_fresh(state: ClientState, client: Client) -> bool:
-    """Lists omit groups, and are too stale for ownership decisions or a pending readback."""
+    """Whether the client must be fetched by itself, instead of being taken from a list.
+
+    Lists omit groups, and are too stale for ownership decisions or a pending readback.
+    """
     unrecognized = was_replaced(replace(state, lookup=Found(client)))
     readback_pending = any(item.reason == Part.LOOKUP.reason for item in state.client.status.conditions)
     return (
@@ -97,7 +100,10 @@ async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Loo
 
 
 def _named_by_secret(state: ClientState, listed: Mapping[str, Client]) -> Client | None:
-    """Recognize the client after the status was lost. Its namespace can edit the Secret, so this proves nothing."""
+    """Find the client whose ID is in the credentials Secret, to recognize it after the status was lost.
+
+    The resource's namespace can edit the Secret, so this proves nothing.
+    """
     if state.client.status.client_id or state.client.spec.client_id:
         return None
 
