@@ -90,9 +90,9 @@ def _unprivileged(roles: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _split_names(value: object) -> object:
-    """A role's name can contain spaces."""
     if not isinstance(value, str):
         return value
+    # Spaces do not separate names, because a role's name can contain them.
     return [name.strip() for name in re.split(r"[,\n]", value) if name.strip()]
 
 
@@ -275,7 +275,10 @@ class WorkloadIssuer(Section):
     @model_validator(mode="before")
     @classmethod
     def _apply_preset(cls, options: dict[str, Any]) -> dict[str, Any]:
-        """A public service gets its preset even if it is listed by its URL, because its names change owners."""
+        """Fill in the defaults from the issuer's preset.
+
+        A public service gets its preset even if it is listed by its URL, because its names change owners.
+        """
         by_url = (
             name for name, preset in ISSUER_PRESETS.items() if f"{options.get('url')}/".startswith(f"{preset.url}/")
         )
@@ -513,7 +516,10 @@ def load_config(path: Path) -> Config:
 
 
 def _sections(path: Path) -> dict[str, dict[str, Any]]:
-    """A missing section is empty, so that an error names the option that it needs."""
+    """Read the options of a configuration file by section.
+
+    A missing section is empty, so that an error names the option that it needs.
+    """
     sections: dict[str, dict[str, Any]] = {name: {} for name in Config.model_fields if name != "spiffe"}
 
     for name, options in read_sections(path).items():

@@ -62,7 +62,7 @@ def _parse(path: Path, lines: list[str], offset: int) -> configparser.ConfigPars
 
 
 def _strip_comment(line: str) -> str:
-    """A comment starts with `#` or `;` after a space, unless it is inside a quoted value."""
+    # A comment starts with `#` or `;` after a space, unless it is inside a quoted value.
     quoted = _QUOTED_OPTION.fullmatch(line.rstrip())
     return quoted["option"] if quoted else re.sub(r"(^|\s)[#;].*", "", line)
 

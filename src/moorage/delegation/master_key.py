@@ -144,7 +144,10 @@ class MasterKey:
             self._activate(entry)
 
     def exposure(self) -> InputError | None:
-        """The group may have access, because Kubernetes shares Secret volumes through `fsGroup`."""
+        """Return an error if every user of the host can read or write the key file.
+
+        The group may have access, because Kubernetes shares Secret volumes through `fsGroup`.
+        """
         if self._path.stat().st_mode & (stat.S_IROTH | stat.S_IWOTH):
             fix = "Run `chmod o= FILE`, or set `defaultMode: 0440` on its volume"
             return InputError(OPTION, f"every user of this host can read or write {self._path}", fix)

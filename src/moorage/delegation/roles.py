@@ -33,7 +33,7 @@ def effective_roles(delegated: Collection[str], live: Roles, ceiling: Collection
 
 
 def imitates_label(role_name: str) -> bool:
-    """Policies compare role names in any case."""
+    """Whether a role's name has the prefix of an actor label. Policies compare role names in any case."""
     return role_name.lower().startswith(LABEL_PREFIX)
 
 

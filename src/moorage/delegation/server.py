@@ -170,7 +170,10 @@ def _load_tls(ctx: Context) -> tuple[ssl.SSLContext | None, ServerTls | None]:
 
 
 def _socket_limit(options: PublicInterface) -> int:
-    """Leave file descriptors for the internal listener, the store, the audit log and Keystone."""
+    """The maximum number of public connections.
+
+    It leaves file descriptors for the internal listener, the store, the audit log and Keystone.
+    """
     files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     return options.max_connections if files == resource.RLIM_INFINITY else min(options.max_connections, files // 2)
 

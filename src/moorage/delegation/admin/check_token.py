@@ -51,7 +51,10 @@ def check_token(cloud: Cloud, service: JsonObject, svid: SvidFiles, **fields: ob
 
 @contextmanager
 def workload_check_token(cloud: Cloud, **fields: object) -> Iterator[str]:
-    """Act as the workload's issuer, with a key that exists only in this process."""
+    """Create a temporary workload grant, and yield a token for it.
+
+    This process acts as the workload's issuer, with a key that exists nowhere else.
+    """
     name = f"check-services-{uuid.uuid4().hex[:8]}"
     key = ECKey.generate_key("P-256", {"kid": name})
     grantee = {"name": name, "issuer": _ISSUER, "subject": name, "keys": [key.as_dict(private=False)]}

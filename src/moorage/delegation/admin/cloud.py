@@ -92,14 +92,20 @@ class Cloud:
         raise InputError(name, "is not open to delegation", "Check it with `moorage delegation client show`")
 
     def find_domain(self, name: str) -> str:
-        """The API reports an unknown domain. It may also still have the clients of a deleted one."""
+        """Resolve a domain's name to its ID, or return the text unchanged if the domain is unknown.
+
+        The API reports an unknown domain itself. It may also still have the clients of a deleted one.
+        """
         if name != "default":
             with suppress(Unknown):
                 return self.lookup().domain("--domain", name)
         return name
 
     def client_path(self, domain: str, name: str) -> tuple[str, ...]:
-        """The API takes only a registration's name, and reports an unknown one."""
+        """The API path of a client, given its registration name, client ID or display name.
+
+        The API takes only a registration's name, and reports an unknown one.
+        """
         path = ("oauth2", self.find_domain(domain), "clients")
         clients = []
         with suppress(exceptions.Forbidden):  # the request itself is then refused and audited

@@ -32,7 +32,10 @@ class KeystoneNames:
         return self._name("project", id)
 
     def _name(self, kind: str, id: str) -> str:
-        """A name is unique only within its domain, so any domain but the default one follows an `@`."""
+        """The display name of an object, or its ID if the name is unknown.
+
+        A name is unique only within its domain, so any domain but the default one follows an `@`.
+        """
         found = self._read(kind, id)
         if not found.get("name"):
             return id

@@ -82,7 +82,10 @@ def _receiving_service(request: web.Request, caller: Caller | None) -> list[str]
 
 
 async def _expiry_window(ctx: Context, request: web.Request, caller: Caller | None) -> int:
-    """The middleware asks for this only after it has validated a service token. Users cannot ask for it themselves."""
+    """The seconds after its expiry for which a token still validates, if the request has `allow_expired`.
+
+    The middleware asks for this only after it has validated a service token. Users cannot ask for it themselves.
+    """
     if request.query.get("allow_expired", "").lower() not in ("1", "true") or caller is None:
         return 0
     is_service = caller.auth_type in FIRST_PARTY and await ctx.policy.allows("token:validate", caller, {})

@@ -125,7 +125,10 @@ async def _send(
 
 
 def _is_keystones_verdict(response: aiohttp.ClientResponse, content: bytes) -> bool:
-    """A proxy without a route also responds with 404 or 403, which callers would take as final."""
+    """Whether a response is a final verdict from Keystone itself.
+
+    A proxy without a route also responds with 404 or 403, which callers would take as final.
+    """
     if response.status // 100 not in (2, 4) and response.status != 501:
         return False
     if response.status == 204 or "X-OpenStack-Request-ID" in response.headers:

@@ -133,7 +133,10 @@ async def user(ctx: Context, request: web.Request) -> Caller:
 
 
 async def user_or_service(ctx: Context, request: web.Request) -> Caller:
-    """A token takes precedence, because services pass on users' requests over their own TLS connections."""
+    """Authenticate the caller by a token, or else as a service by its SVID.
+
+    A token takes precedence, because services pass on users' requests over their own TLS connections.
+    """
     if not bearer_token(request) and ASSERTION_HEADER in request.headers:
         return identified((await service(ctx, request)).caller)
     if not bearer_token(request) and (spiffe_id := peer_svid(request)):

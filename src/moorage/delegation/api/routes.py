@@ -124,7 +124,10 @@ API: Final = (
 
 
 def metadata_routes(public_endpoint: str) -> list[Route]:
-    """RFC 8414 puts the path of the endpoint after the well-known name, where a proxy does not remove it."""
+    """The additional metadata route that is needed if the public endpoint has a path.
+
+    RFC 8414 puts the path of the endpoint after the well-known name, where a proxy does not remove it.
+    """
     prefix = urlsplit(public_endpoint).path
     return [Route("GET", WELL_KNOWN + prefix + _DOMAIN, keys.server_metadata, "none")] if prefix else []
 

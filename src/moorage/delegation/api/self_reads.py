@@ -70,7 +70,10 @@ async def _may_read_projects(ctx: Context, claims: Claims) -> bool:
 
 
 async def _read_projects(ctx: Context, request: web.Request, quoted_id: str | None, links: JsonObject) -> JsonObject:
-    """Nova checks the project of a quota by its ID. Heat also searches by name."""
+    """Show one project, or search for projects.
+
+    Nova checks the project of a quota by its ID. Heat also searches by name.
+    """
     if quoted_id:
         return await ctx.keystone.projects.show(unquote(quoted_id))
 

@@ -76,7 +76,11 @@ async def delete_trust(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def _deleting_caller(ctx: Context, request: web.Request, service: TrustService) -> tuple[Caller, Claims | None]:
-    """Prefer the service's SVID to a token: Aodh sends the token of whoever deletes the alarm, who may not own it."""
+    """Authenticate the caller who deletes a trust, and return the claims of their delegated token, if one was used.
+
+    The service's SVID is preferred to a token, because Aodh sends the token of whoever deletes the alarm, who may not
+    own it.
+    """
     if (spiffe_id := peer_svid(request)) and (
         peer := await caller_from_svid(ctx, spiffe_id)
     ).client_id == service.client_id:

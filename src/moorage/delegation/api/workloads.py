@@ -70,7 +70,7 @@ async def delete_workload(ctx: Context, request: web.Request) -> web.Response:
 
 
 def _read_login(body: Any) -> tuple[WorkloadId, str]:
-    """These errors depend only on the request."""
+    """Extract the workload and its token from a login request. The errors depend only on the request."""
     if body is None:
         raise _malformed("the body must be JSON")
 

@@ -34,7 +34,10 @@ class ChangeId(NamedTuple):
 
     @classmethod
     def of_new_writer(cls, number: int = 1) -> Self:
-        """Number 0 marks a state of the store, and has no event that a restore would need."""
+        """Create a change ID with a new, random writer.
+
+        Number 0 marks a state of the store, and has no event that a restore would need.
+        """
         return cls(secrets.token_hex(8), number)
 
     @classmethod

@@ -59,7 +59,7 @@ def read_lines(path: Path) -> Generator[bytes, None, None]:
 
 @contextmanager
 def _open_zstd(path: Path) -> Iterator[Any]:
-    """Python reads this format only from 3.14 on."""
+    """Yield a stream of the file, decompressed by the `zstd` program. Python reads this format only from 3.14 on."""
     if (program := shutil.which("zstd")) is None:
         raise RefusedError(str(path), "is compressed with zstd", "Install zstd, or decompress the file")
     with (

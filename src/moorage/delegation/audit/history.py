@@ -93,7 +93,10 @@ def read_history(events: Iterable[JsonObject], backup_time: datetime, backup: Ch
 
 
 def _add_revocation(history: History, name: str, target: str, content: JsonObject) -> None:
-    """These are final and their IDs are never reused, so each one in the log counts, as soon as it is pending."""
+    """Add an event to the history if it is a revocation.
+
+    Revocations are final and their IDs are never reused, so each one in the log counts as soon as it is pending.
+    """
     if name == "service_grant.revoke":
         history.deleted_grants.add(target)
     elif name == "service_grant.disable":

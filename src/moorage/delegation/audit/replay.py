@@ -91,7 +91,10 @@ async def _replay_clients(store: Store, history: History, backup_time: datetime 
             GrantRepository(store).schedule_client_cleanup(transaction, client.client_id)
 
     def may_be_of_another_store(client: Client) -> bool:
-        """The directory may have been kept when its store was replaced with an empty one."""
+        """Whether the logged client may have been registered in an earlier store.
+
+        The directory may have been kept when its store was replaced with an empty one.
+        """
         has_no_id = all(change.in_backup is None for change in history.clients[client.client_id])
         return has_no_id and backup_time is not None and client.created_at < backup_time - OVERLAP
 

@@ -98,7 +98,10 @@ def _write_compressed(path: Path, target: Path) -> None:
 
 
 def _has_same_content(path: Path, target: Path) -> bool:
-    """False if another program created `target`, or if a writer with a late clock added events meanwhile."""
+    """Whether the compressed file `target` has the same content as `path`.
+
+    It does not if another program created `target`, or if a writer with a late clock added events meanwhile.
+    """
     try:
         with gzip.open(target) as compressed, path.open("rb") as plain:
             return hashlib.file_digest(compressed, "sha256").digest() == hashlib.file_digest(plain, "sha256").digest()

@@ -124,7 +124,10 @@ class RollbackGuard:
             await self.save()
 
     async def watch(self) -> None:
-        """An idle node may be the only one that knows of a lost change."""
+        """Poll the store for a rollback until cancelled.
+
+        An idle node may be the only one that knows of a lost change.
+        """
         while True:
             await asyncio.sleep(_POLL_SECONDS)
             await self.poll()

@@ -59,7 +59,10 @@ def check_client(client: Client, previous: Client | None, config: Config) -> Non
 
 
 def check_conflicts(client: Client, registered: Iterable[Client]) -> None:
-    """Names are unique per domain, and an SVID must identify at most one enabled client in any domain."""
+    """Raise a conflict if another client has the same name or an overlapping SPIFFE ID.
+
+    Names are unique per domain, and an SVID must identify at most one enabled client in any domain.
+    """
     patterns = [parse_pattern(text) for text in client.spiffe_ids] if client.enabled else []
     for other in registered:
         if other.client_id == client.client_id:

@@ -62,7 +62,10 @@ def _url(data: JsonObject, name: str) -> str:
 
 @lru_cache(maxsize=256)
 def _trust(pem: str) -> ssl.SSLContext:
-    """Cached because connections are pooled per context. Non-ASCII comments, which `ssl` refuses, are replaced."""
+    """Build a TLS context that trusts the certificates in `pem`.
+
+    It is cached because connections are pooled per context. Non-ASCII comments, which `ssl` refuses, are replaced.
+    """
     try:
         return client_context(cadata=pem.encode("ascii", "replace").decode())
     except ssl.SSLError:

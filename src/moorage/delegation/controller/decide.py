@@ -41,7 +41,10 @@ def _retain(state: Observed) -> Write | Finalized:
 
 
 def _is_inherited(state: Observed, client: Client) -> bool:
-    """Other settings need consent: they could give the grants to another workload, or enable a disabled client."""
+    """Whether the client was retained for this resource and differs from the spec only in its description.
+
+    Other settings need consent, because they could give the grants to another workload, or enable a disabled client.
+    """
     if client.description != retained_marker(state.service):
         return False
 

@@ -34,7 +34,10 @@ async def check_service(ctx: ReconcileContext, state: Observed, registry: Regist
 
 
 async def _probe(registry: Registry, target: str) -> Check:
-    """Readiness covers the store, the audit log and the trust bundle. The lookup covers Keystone."""
+    """Check the service's readiness, and then look up the client.
+
+    Readiness covers the store, the audit log and the trust bundle. The lookup covers Keystone.
+    """
     try:
         await registry.check_readiness()
         await registry.get()

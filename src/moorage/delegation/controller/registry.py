@@ -48,7 +48,10 @@ class Registry(Identity):
             return await self.access.roles(names)
 
     async def check_readiness(self) -> None:
-        """Only a server error counts, because a proxy need not expose this path."""
+        """Raise if the service is unreachable or reports that it is not ready.
+
+        Only a server error counts, because a proxy need not expose this path.
+        """
         try:
             response = await self._service.send(Call("GET", "/readyz", [], None), TIMEOUT)
         except (HttpError, TimeoutError, ValueError) as error:

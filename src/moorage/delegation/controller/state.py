@@ -57,7 +57,10 @@ class Observed:
 
     @property
     def owned(self) -> bool:
-        """The marker decides. If someone overwrote it, the client ID in the status does."""
+        """Whether this resource owns the client.
+
+        The marker decides. If someone overwrote it, the client ID in the status does.
+        """
         if self.client is None:
             return False
         if self.client.description.startswith(_MARKER):

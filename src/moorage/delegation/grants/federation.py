@@ -85,7 +85,10 @@ def _updated(grant: Grant, access: Access, memberships: Sequence[Membership], no
 
 
 async def _logged_in_without_groups(keystone: Keystone, grant: Grant) -> bool:
-    """Such a login ends the memberships early and revokes the user's tokens. A shortened TTL does only the former."""
+    """Whether the grantor's groups lapsed because of a federated login without them.
+
+    Such a login ends the memberships early and revokes the user's tokens. A shortened TTL does only the former.
+    """
     lapse = grant.federation.lapse if grant.federation else None
     if lapse is None or lapse.at is None or lapse.at <= utcnow() + _MARGIN:
         return False

@@ -25,9 +25,10 @@ class GrantVerdict(NamedTuple):
 
 
 def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: int, *, sweeping: bool) -> GrantVerdict:
-    """`sweeping` marks a check that no request or notification caused.
+    """Decide from a check's result whether a grant is usable, is paused or must be disabled.
 
-    It pauses a grant only if something is missing.
+    `sweeping` marks a check that no request or notification caused. Such a check pauses a grant only if something is
+    missing.
     """
     if isinstance(result, Access):
         return GrantVerdict()

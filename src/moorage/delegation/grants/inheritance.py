@@ -34,7 +34,10 @@ def inherited_services(older: Sequence[Grant]) -> tuple[str, ...]:
 
 
 def source_of_roles(older: Sequence[Grant], grantee: WorkloadGrantee) -> Grant | None:
-    """A grant that requires another value of a claim is for other jobs, which may well need other roles."""
+    """The first older grant whose claims do not contradict the new grantee's, as the source of its roles.
+
+    A grant that requires another value of a claim is for other jobs, which may well need other roles.
+    """
     for grant in older:
         assert isinstance(grant.grantee, WorkloadGrantee)
         if all(grantee.claims.get(name, value) == value for name, value in grant.grantee.claims.items()):

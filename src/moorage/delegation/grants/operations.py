@@ -41,7 +41,10 @@ async def paused_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, Pau
 
 
 async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
-    """These are never stored, so they follow every edit of a client."""
+    """The reasons for which their clients pause these grants, by grant ID.
+
+    The reasons are never stored, so they follow every edit of a client.
+    """
     clients = await grantee_clients(ctx, grants)
     held = [
         (grant, client) for grant in grants if grant.enabled and (client := clients.get(grant.grantee_client_id or ""))
@@ -56,7 +59,7 @@ async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, Pa
 
 
 async def workload_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
-    """These follow the configuration."""
+    """The reasons for which the current configuration pauses workload grants, by grant ID."""
     reasons: dict[str, PausedReason | None] = {}
     above_ceiling = []
     for grant in grants:
@@ -107,7 +110,10 @@ async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) ->
 
 
 async def _may_fence(ctx: Context, caller: Caller, workload: WorkloadId) -> bool:
-    """A fence makes the project's concurrent creations start again, so other users must not be able to write one."""
+    """Whether the caller may write a fence for this workload.
+
+    A fence makes the project's concurrent creations start again, so other users must not be able to write one.
+    """
     if caller.system or caller.project_id == workload.project_id:
         return True
     return any([await is_visible(ctx, caller, grant) for grant in await ctx.grants.ever_to_workload(workload)])
@@ -128,7 +134,10 @@ async def _authorize_deletion(ctx: Context, caller: Caller, grant: Grant) -> Non
 
 
 async def _stands_in_for_grantor(ctx: Context, caller: Caller, grant: Grant) -> bool:
-    """A member may delete an orphaned grant like their own. If it stayed, its grantor's return could resume it."""
+    """Whether the caller may act in place of the grantor of an orphaned workload grant.
+
+    A member may delete an orphaned grant like their own. If it stayed, its grantor's return could resume it.
+    """
     if not grant.workload or caller.project_id != grant.target.project_id:
         return False
     if await ctx.policy.allows("service_grant:delete", caller, grant.attributes()):

@@ -30,7 +30,10 @@ async def sweep_grants(ctx: Context) -> None:
 
 
 async def sweep_paused_grants(ctx: Context) -> None:
-    """Notice the end of a loss even if the grant is not used. Otherwise a later loss would look like the same one."""
+    """Recheck a batch of the grants that are in their grace period.
+
+    This notices the end of a loss even if the grant is not used. Otherwise a later loss would look like the same one.
+    """
     ids = await _claim_batch(ctx, "meta/grace_sweep", IN_GRACE, _GRACE_BATCH_SIZE, BATCH_INTERVAL)
     for grant_id in ids:
         await ctx.grants.prune_grace_index(grant_id)

@@ -131,5 +131,8 @@ def token_members(claims: Claims, service: TrustService) -> JsonObject:
 
 
 def describe_trust(service_type: str) -> str:
-    """A request for a trust does not name the alarm or trigger that it is for."""
+    """The description of a grant that was requested as a trust.
+
+    A request for a trust does not name the alarm or trigger that it is for.
+    """
     return f"Requested as a trust for the {service_type} service"

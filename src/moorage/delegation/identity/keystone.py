@@ -172,7 +172,10 @@ class Keystone:
         return await self._reads.read(("revocations", start), fetch)
 
     async def _project(self, project_id: str, assignments: Awaitable[_Assignments]) -> Project | None:
-        """Keystone reads the project to name it in a role assignment, which proves that it exists."""
+        """Look up a project, using the role assignments to save a request where possible.
+
+        Keystone reads the project to name it in a role assignment, which proves that it exists.
+        """
         if await self._disabled.exclude(project_id) and (rows := (await assignments).rows):
             named = rows[0].scope.project
             if named.name and named.domain:
@@ -245,7 +248,7 @@ class Keystone:
 
 
 def _reports_missing(error: NotFound, member: str) -> bool:
-    """Keystone's errors have no code for the kind of resource."""
+    # Keystone's errors have no code for the kind of resource.
     return error.is_keystones and f"Could not find {member}:" in error.why
 
 

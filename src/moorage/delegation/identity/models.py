@@ -52,7 +52,10 @@ class User(Named):
     @field_validator("enabled", mode="before")
     @classmethod
     def _read_directory_value(cls, value: object) -> object:
-        """Older releases pass on the directory's own text or number, and let in any that is not empty or zero."""
+        """Convert a directory's text or number to a boolean.
+
+        Older releases pass on the directory's own text or number, and let in any that is not empty or zero.
+        """
         if isinstance(value, str):
             # They let in "FALSE" too, which the directory cannot have meant.
             return value.lower() not in ("", "false")
@@ -90,7 +93,10 @@ class RoleAssignment(Record):
 
     @property
     def group_id(self) -> str | None:
-        """An effective assignment names its group only in this link."""
+        """The ID of the group that the assignment comes from, if any.
+
+        An effective assignment names its group only in the membership link.
+        """
         match = re.search(r"/groups/([^/]+)/users/[^/]+$", self.links.membership)
         return match[1] if match else None
 

@@ -74,7 +74,10 @@ class EndpointFilter:
             return _EndpointList.model_validate(body).endpoints
 
     async def _own_catalog_is_empty(self) -> bool:
-        """This is the API's only sign that `[endpoint_filter] return_all_endpoints_if_no_filter` is off."""
+        """Whether this service's own token has an empty catalog.
+
+        This is the API's only sign that `[endpoint_filter] return_all_endpoints_if_no_filter` is off.
+        """
         async with self._guard():
             token = await self._client.own_token()
             body = await self._client.call("GET", "/auth/tokens", subject=token.reveal())

@@ -92,5 +92,5 @@ def _check_header(path: Path, line: bytes, master_key: MasterKey) -> tuple[datet
 
 
 def _checksum(content: bytes, key: Key) -> bytes:
-    """Keyed, so that write access to the backups is not enough to add a grant."""
+    # The checksum is keyed, so that write access to the backups is not enough to add a grant.
     return hmac.digest(hmac.digest(key.audit_key, b"backup checksum", "sha256"), content, "sha256")

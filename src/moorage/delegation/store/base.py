@@ -81,7 +81,10 @@ async def closing_store(store: Store) -> AsyncIterator[Store]:
 
 
 def encode_key(key: str) -> bytes:
-    """Keys may come from URLs or JSON, which can both carry lone surrogates."""
+    """Encode a key as UTF-8, allowing lone surrogates.
+
+    Keys may come from URLs or JSON, which can both carry lone surrogates.
+    """
     return key.encode(errors="surrogatepass")
 
 

@@ -135,7 +135,7 @@ class EtcdStore:
                 return
 
     def check_intact(self) -> None:
-        """etcd's data can only go back as a whole."""
+        """Do nothing, because etcd's data can only go back as a whole."""
 
     async def close(self) -> None:
         await self._session.close()

@@ -27,9 +27,9 @@ class DatabaseFile:
         self._replaced = False
 
     def was_replaced(self) -> bool:
-        """This reads the file only if it has changed.
+        """Whether the database file was replaced with one that has an older revision.
 
-        It may be unreadable during a checkpoint, which proves nothing.
+        This reads the file only if it has changed. It may be unreadable during a checkpoint, which proves nothing.
         """
         with self._lock, suppress(OSError, sqlite3.Error):
             stat = os.stat(self._path)
@@ -57,7 +57,7 @@ class DatabaseFile:
         return int(revision)
 
     def _read_revision(self) -> int:
-        """An immutable connection ignores the -wal file."""
+        """Read the revision from the main database file alone. An immutable connection ignores the -wal file."""
         with closing(sqlite3.connect(f"{self._path.absolute().as_uri()}?mode=ro&immutable=1", uri=True)) as connection:
             if not connection.execute("SELECT 1 FROM sqlite_master").fetchall():
                 return 0

@@ -17,7 +17,10 @@ _CONTROL: Final = re.compile(r"[\x00-\x1f\x7f]")
 
 
 def _one_line(name: str) -> str:
-    """Keystone allows control characters in names, which services copy into headers."""
+    """Percent-encode the control characters in a name.
+
+    Keystone allows control characters in names, which services copy into headers.
+    """
     return _CONTROL.sub(lambda match: f"%{ord(match[0]):02X}", name)
 
 
@@ -32,7 +35,10 @@ class Actor(Record):
 
     @property
     def labels(self) -> tuple[str, ...]:
-        """No label has a workload's name, because any member can choose it."""
+        """The labels that tell policies what kind of actor holds the token.
+
+        No label has a workload's name, because any member can choose it.
+        """
         if self.sub_type == "spiffe":
             return f"{LABEL_PREFIX}service", f"{LABEL_PREFIX}service:{self.client_id}"
         if self.sub_type == "workload":

@@ -68,7 +68,10 @@ async def _read_subject(ctx: Context, request: ExchangeRequest, client_id: str) 
 
 
 async def _trace_login(ctx: Context, token: KeystoneToken, root: ExchangeContext) -> None:
-    """Rescoping gives a token a new audit ID and issue time, which must not let it escape a revocation."""
+    """Refuse a token whose login the user has revoked for this client, and otherwise record the login.
+
+    Rescoping gives a token a new audit ID and issue time, which must not let it escape a revocation.
+    """
     revoked_until = await chain_revocations.revoked_until(ctx.store, token.user.id, root.actor_client_id)
     if revoked_until is not None and await ctx.keystone.login_time(token) <= revoked_until:
         raise InvalidToken("the user has ended this operation; a new login is needed")

@@ -105,7 +105,10 @@ class KeyRepository:
         self._decrypted: dict[str, tuple[str, ECKey]] = {}
 
     async def get(self, domain_id: str, transaction: Transaction | None = None) -> Keyring | None:
-        """No token is signed or accepted without this read, so it also checks that the store was not rolled back."""
+        """Read a domain's keyring, or return None if it has none.
+
+        No token is signed or accepted without this read, so it also checks that the store was not rolled back.
+        """
         if self._guard:
             entry = await self._guard.get(_PREFIX + domain_id)
         else:

@@ -141,5 +141,5 @@ class IssuerKeys:
 
 
 def _age(moment: float) -> float:
-    """A moment in the future, after the clock was set back, counts as old too."""
+    # A moment in the future, after the clock was set back, counts as old too.
     return abs(time.time() - moment)

@@ -58,7 +58,10 @@ def _load_ec(key: PublicKey) -> ECKey:
 
 
 def is_signed_by(token: str, key: PublicKey) -> bool:
-    """The key decides the algorithm. Keys and URLs in the token's header are ignored."""
+    """Whether the token has a valid signature from this key.
+
+    The key decides the algorithm. Keys and URLs in the token's header are ignored.
+    """
     try:
         jws.deserialize_compact(token, load_key(key), registry=_REGISTRIES[key.algorithm])
     except (JoseError, ValueError):

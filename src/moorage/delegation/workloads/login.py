@@ -93,7 +93,10 @@ async def _accepting_grants(ctx: Context, workload: WorkloadId, token: WorkloadT
 
 
 async def _accepting_without_issuer(ctx: Context, workload: WorkloadId, token: WorkloadToken) -> list[Grant]:
-    """A grant that carries its keys works during its listed issuer's outage."""
+    """The workload's grants that accept a token without the keys of its listed issuer.
+
+    A grant that carries its keys works during its listed issuer's outage.
+    """
     listed = ctx.config.listed_issuer(token.issuer)
     if not (listed and listed.uploaded_keys):
         return []

@@ -55,7 +55,7 @@ def max_token_lifetime(issuer: str, config: Config) -> int:
 
 
 def within_ceiling(roles: Roles, options: WorkloadOptions) -> Roles:
-    """Like oslo.policy, compare role names in any case."""
+    """The roles that are within the ceiling for workloads. As in oslo.policy, names are compared in any case."""
     allowed = {name.lower() for name in options.max_roles}
     return {id: name for id, name in roles.items() if name.lower() in allowed}
 

@@ -110,7 +110,10 @@ def parse_token(text: str) -> WorkloadToken | None:
 
 
 def _text(value: object) -> str | None:
-    """Issuers write numbers and booleans with or without quotes."""
+    """A claim's value as text, or None unless it is a string, an integer or a boolean.
+
+    Issuers write numbers and booleans with or without quotes.
+    """
     if isinstance(value, bool):
         return "true" if value else "false"
     return str(value) if type(value) in (str, int) else None

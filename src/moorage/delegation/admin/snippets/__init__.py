@@ -58,7 +58,10 @@ def snippets(
     route: Literal["filter", "facade"] = "facade",
     service_type: str | None = None,
 ) -> list[Snippet]:
-    """A service that cannot use the filter gets the facade, with the reason."""
+    """Generate the configuration snippets that a service needs for delegation.
+
+    A service that cannot use the filter gets the facade, with the reason.
+    """
     types = catalog_types(service, service_type)
     _check(svid)
 
