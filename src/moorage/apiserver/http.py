@@ -22,7 +22,10 @@ def parse_request(raw: web.BaseRequest) -> Request:
 
 
 def _headers(raw: web.BaseRequest) -> dict[str, str]:
-    """Lowercase the names. The last value of a repeated header wins, except where Kubernetes reads all of them."""
+    """The request's headers by lowercase name.
+
+    The last value of a repeated header wins, except where Kubernetes reads all of them.
+    """
     headers: dict[str, str] = {}
     for raw_name, raw_value in raw.raw_headers:
         name = raw_name.decode("latin-1").lower()

@@ -51,7 +51,10 @@ def new_uid() -> str:
 
 
 def set_namespace(meta: JsonObject, namespace: str) -> None:
-    """Raises 400 when the object names another namespace than the request."""
+    """Set the object's namespace to that of the request, or remove it if the request has none.
+
+    Raises 400 when the object names another namespace than the request.
+    """
     given = meta.get("namespace") or ""
     if given and namespace and given != namespace:
         raise bad_request("the namespace of the provided object does not match the namespace sent on the request")

@@ -120,7 +120,7 @@ def read_token(token: str) -> tuple[int, str]:
 
 
 def check_write_options(request: Request) -> None:
-    """Raises 422 for write parameters that Kubernetes refuses."""
+    """Validate the query parameters of a write, and raise 422 for those that Kubernetes refuses."""
     query = request.query
     errors = []
     dry_run = query.get("dryRun")

@@ -65,5 +65,5 @@ class ServedType:
 
 @lru_cache(maxsize=64)
 def _of_crd(schema: str) -> Structural:
-    """Cached, because most changes to a CRD leave its schema unchanged."""
+    """Compile a CRD's schema. The result is cached, because most changes to a CRD leave its schema unchanged."""
     return Structural.compile(json.loads(schema))

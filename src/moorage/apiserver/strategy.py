@@ -103,7 +103,7 @@ def report_fields(request: Request, served: ServedType, problems: Sequence[str])
 
 
 def check_types(served: ServedType, obj: JsonObject) -> None:
-    """Raises 400 when a field of a built-in kind has another JSON type than its Go struct."""
+    """Raise 400 if a field of a built-in kind has another JSON type than its Go struct."""
     if any(error.type is ErrorType.TYPE_INVALID for error in served.structural.validate(obj).errors):
         rt = served.resource
         if why := first_mismatch(served.schema, served.definitions, obj):
@@ -160,7 +160,7 @@ def _differs(obj: JsonObject, old: JsonObject, ignored: set[str]) -> bool:
 
 
 def _only_status(obj: JsonObject, old: JsonObject) -> None:
-    """A status write of a custom resource changes the status, and of the metadata only managedFields."""
+    """Restrict a status write of a custom resource to the status and, of the metadata, to managedFields."""
     for name in set(obj) | set(old):
         if name not in ("status", "metadata"):
             builtin.keep(obj, old, name)
@@ -196,7 +196,7 @@ def validate(served: ServedType, obj: JsonObject, old: JsonObject | None, subres
 
 
 def _below_status(error: FieldError) -> FieldError:
-    """On a status write, kube-apiserver's message gives the path relative to `status`."""
+    # On a status write, kube-apiserver's message gives the path relative to `status`.
     if error.path.startswith("status.") and error.detail.startswith(f"{error.path} in body"):
         return error._replace(detail=error.detail.removeprefix("status."))
     return error
@@ -224,7 +224,7 @@ def definition_errors(crd: JsonObject, old: JsonObject | None) -> list[FieldErro
 
 
 def _by_schema(served: ServedType, obj: JsonObject, old: JsonObject | None) -> Verdict:
-    """Structure, then CEL rules unless the structure is too broken for them."""
+    """Validate an object's structure, and then its CEL rules unless the structure is too broken for them."""
     structure = served.structural.validate(obj, old)
     if not has_rules(served.structural.root):
         return structure

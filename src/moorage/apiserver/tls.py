@@ -45,7 +45,10 @@ class Pki:
     admin: Pair
 
     def server_context(self) -> ssl.SSLContext:
-        """TLS 1.2 and later; a client certificate is optional and verified against our CA."""
+        """Build the server's context for TLS 1.2 and later.
+
+        A client certificate is optional, and is verified against our CA.
+        """
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         self.load_into(context)

@@ -160,7 +160,7 @@ class ServiceResolver(AbstractResolver):
         ]
 
     async def close(self) -> None:
-        """There is nothing to release."""
+        """Do nothing, because there is nothing to release."""
 
 
 class Caller:

@@ -262,7 +262,7 @@ def _check_valid(edit: Edit, obj: JsonObject, old: JsonObject | None) -> None:
 
 
 def check_namespace(api: Api, served: ServedType, obj: JsonObject) -> None:
-    """Raises 404 or 403 when nothing can be created in the namespace of `obj`."""
+    """Raise 404 if the namespace of `obj` does not exist, or 403 if it is terminating."""
     namespace = obj["metadata"].get("namespace")
     if not served.resource.namespaced or not namespace:
         return

@@ -121,7 +121,10 @@ def _beyond_last_applied(
 
 
 def _undated(managers: Managers, manager: Manager, before: Owned | None) -> Managers:
-    """An apply that changes no field keeps the time of the manager's last one, if there was one."""
+    """Restore the time of the manager's previous apply, or clear it if there was none.
+
+    An apply that changes no field must not update the time.
+    """
     if manager not in managers:
         return managers
     return {**managers, manager: replace(managers[manager], time=before.time if before is not None else "")}

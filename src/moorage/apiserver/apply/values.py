@@ -123,7 +123,10 @@ def merge(node: TypeNode, live: Any, applied: Any, path: Path = ()) -> Any:
 
 
 def _merge_list(node: TypeNode, live: list[Any], applied: Any, path: Path) -> list[Any]:
-    """Applied items keep their order; live items that were not applied come as early as the shared ones allow."""
+    """Merge an applied list into the live one, matching items by their path elements.
+
+    Applied items keep their order. Live items that were not applied come as early as the shared ones allow.
+    """
     left = index_items(node, live, path)
     right = index_items(node, applied, path)
     shared = [element for element in right if element in left]

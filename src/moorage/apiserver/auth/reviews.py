@@ -134,7 +134,7 @@ def user_wire(user: User) -> JsonObject:
 
 
 def _nameless(served: ServedType) -> ResourceType:
-    """Kubernetes' errors identify a review by its group alone."""
+    """The resource type without its kind. Kubernetes' errors identify a review by its group alone."""
     return ResourceType(served.resource.group, served.resource.version, "", served.resource.plural)
 
 

@@ -62,7 +62,7 @@ def default_endpoints(obj: JsonObject) -> None:
 
 
 def default_event(obj: JsonObject) -> None:
-    """Kubernetes always serializes these fields, even when they are unset."""
+    """Fill in the defaults of a core Event. Kubernetes always serializes these fields, even when they are unset."""
     nulls([obj], "firstTimestamp", "lastTimestamp", "eventTime")
     fill(obj, {"reportingComponent": "", "reportingInstance": ""})
     obj.setdefault("source", {})

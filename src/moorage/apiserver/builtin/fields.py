@@ -67,7 +67,7 @@ def port(path: str, value: Any) -> Errors:
 
 
 def port_name(path: str, value: str) -> Errors:
-    """The IANA form of a port's name."""
+    """Validate that a port's name has the IANA form."""
     if len(value) > 15:
         yield invalid(path, value, "must be no more than 15 characters")
     if not _PORT_NAME.fullmatch(value):
@@ -96,7 +96,7 @@ def annotation_keys(path: str, values: Mapping[str, str] | None) -> Errors:
 
 
 def selector(path: str, value: Mapping[str, Any] | None) -> Errors:
-    """A metav1.LabelSelector."""
+    """Validate a metav1.LabelSelector."""
     found = value or {}
     yield from labels(f"{path}.matchLabels", found.get("matchLabels"))
     for index, item in enumerate(found.get("matchExpressions") or ()):
@@ -136,7 +136,7 @@ def at_most_100_percent(path: str, value: Any) -> Errors:
 
 
 def ip_address(path: str, value: str) -> Errors:
-    """An IPv4 or IPv6 address."""
+    """Validate an IPv4 or IPv6 address."""
     try:
         ipaddress.ip_address(value)
     except ValueError:
@@ -152,7 +152,7 @@ def network(value: Any) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
 
 
 def quantity(path: str, value: Any, *, positive: bool = False) -> Errors:
-    """An amount that is not negative, or greater than zero."""
+    """Validate that a quantity is not negative or, with `positive`, that it is greater than zero."""
     try:
         number = parse_quantity(value)
     except ValueError as error:
@@ -165,7 +165,7 @@ def quantity(path: str, value: Any, *, positive: bool = False) -> Errors:
 
 
 def unchanged(path: str, value: Any, old: Any) -> Errors:
-    """A field that no update may change."""
+    """Yield an error if an update changes an immutable field."""
     if value != old:
         yield invalid(path, value, IMMUTABLE)
 

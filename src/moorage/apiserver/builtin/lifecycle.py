@@ -68,7 +68,7 @@ def prepare_create(rt: ResourceType, obj: JsonObject) -> None:
 
 
 def _no_empty_rules(obj: JsonObject) -> None:
-    """An empty list is stored as null, but its sender still owns the field."""
+    # An empty list is stored as null, but its sender still owns the field.
     obj["rules"] = obj.get("rules") or None
 
 
@@ -127,7 +127,10 @@ _ADDRESSED = ("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "intern
 
 
 def _keep_address(spec: JsonObject, old: JsonObject) -> None:
-    """An update that leaves the address out, of a Service that keeps its type, keeps the address."""
+    """Keep a Service's addresses if an update omits them.
+
+    A change to ExternalName instead drops the address fields that the update left unchanged.
+    """
     if spec.get("type") == "ExternalName" and old.get("type") != "ExternalName":
         for name in _ADDRESSED:
             if spec.get(name) == old.get(name):

@@ -54,6 +54,6 @@ def _decimal(number: Decimal, *, exponent: bool) -> str:
 
 
 def canonical_values(quantities: JsonObject | None) -> None:
-    """Rewrites the values of a resource list in place."""
+    """Rewrite the values of a resource list in place, in their canonical form."""
     for name, value in (quantities or {}).items():
         quantities[name] = canonical(value)  # type: ignore[index]

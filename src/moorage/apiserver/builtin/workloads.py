@@ -69,7 +69,10 @@ def default_cron_job(obj: JsonObject) -> None:
 
 
 def label_job(obj: JsonObject) -> None:
-    """A new Job without `manualSelector` selects its pods by its own uid; needs `metadata.uid` to be set."""
+    """Label a new Job's pods with its UID and name, and select them by the UID, unless it has `manualSelector`.
+
+    `metadata.uid` must already be set.
+    """
     spec = obj["spec"]
     meta = obj["metadata"]
     if spec.get("manualSelector"):

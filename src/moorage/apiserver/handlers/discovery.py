@@ -27,7 +27,7 @@ _SUB_VERBS = ("get", "patch", "update")
 
 
 def api_versions(host: str) -> JsonObject:
-    """`/api`."""
+    """The discovery document of `/api`."""
     return {
         "kind": "APIVersions",
         "versions": ["v1"],
@@ -52,13 +52,13 @@ def group(name: str, versions: list[str]) -> JsonObject:
 
 
 def group_list(registry: Registry) -> JsonObject:
-    """`/apis`."""
+    """The discovery document of `/apis`."""
     groups = [group(name, versions) for name, versions in _groups(registry).items() if name]
     return {"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}
 
 
 def one_group(registry: Registry, name: str) -> JsonObject | None:
-    """`/apis/NAME`."""
+    """The discovery document of `/apis/NAME`, or None for an unknown group."""
     versions = _groups(registry).get(name)
     if not versions or not name:
         return None
@@ -66,7 +66,7 @@ def one_group(registry: Registry, name: str) -> JsonObject | None:
 
 
 def resource_list(registry: Registry, group_name: str, version: str) -> JsonObject | None:
-    """`/api/v1`, `/apis/GROUP/VERSION`."""
+    """The discovery document of `/api/v1` or `/apis/GROUP/VERSION`, or None if that version is not served."""
     found = [s for s in registry.types() if (s.resource.group, s.resource.version) == (group_name, version)]
     if not found:
         return None

@@ -108,7 +108,10 @@ def checked(api: Api, request: Request, served: ServedType, result: Patched, key
 
 
 def _undecodable(api: Api, served: ServedType, result: Patched, error: StatusError) -> StatusError:
-    """A patch result that cannot be decoded gets 422, whereas a body would get 400."""
+    """Convert a decoding error into the error for a patch, and return any other error unchanged.
+
+    A patch result that cannot be decoded gets 422, whereas a body would get 400.
+    """
     _, mark, why = error.message.partition(" cannot be handled as a ")
     if error.code != 400 or not mark or (served.custom and "strict decoding error: " not in why):
         return error

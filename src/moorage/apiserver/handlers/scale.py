@@ -49,7 +49,7 @@ def _selector(served: ServedType, obj: JsonObject, places: dict[str, str]) -> st
 
 
 async def get_scale(api: Api, request: Request, served: ServedType) -> Response:
-    """GET scale.
+    """Handle a GET of the `scale` subresource.
 
     Raises:
         StatusError: 404, also when an object has no replicas (where Kubernetes answers 500).
@@ -66,7 +66,7 @@ async def get_scale(api: Api, request: Request, served: ServedType) -> Response:
 
 
 async def put_scale(api: Api, request: Request, served: ServedType) -> Response:
-    """PUT scale.
+    """Handle a PUT of the `scale` subresource.
 
     Raises:
         StatusError: 400, 404, 409, 415, 422.
@@ -76,7 +76,7 @@ async def put_scale(api: Api, request: Request, served: ServedType) -> Response:
 
 
 async def patch_scale(api: Api, request: Request, served: ServedType) -> Response:
-    """PATCH scale.
+    """Handle a PATCH of the `scale` subresource.
 
     Raises:
         StatusError: 400, 404, 409, 415, 422.
@@ -129,7 +129,7 @@ def _not_a_scale(served: ServedType, scale: JsonObject) -> str:
 
 
 def _check(served: ServedType, key: Key, scale: JsonObject, current: JsonObject) -> None:
-    """Raises 400, 409 or 422 when a Scale does not fit its object."""
+    """Check that a Scale fits its object, and raise 400, 409 or 422 if it does not."""
     if scale.get("kind") not in (None, "", "Scale"):
         raise bad_request(_not_a_scale(served, scale))
     meta = scale.get("metadata") or {}

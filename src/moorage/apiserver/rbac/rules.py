@@ -80,7 +80,7 @@ class Permission:
     verbs: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        """As an escalation message prints it."""
+        """Format the permission as an escalation message prints it."""
         parts = (
             [("NonResourceURLs", [self.path])]
             if self.path

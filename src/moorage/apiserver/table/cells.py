@@ -203,7 +203,7 @@ def _places(subset: JsonObject) -> Iterable[str]:
 
 
 def event(obj: JsonObject, now: datetime) -> Cells:
-    """Both views of an Event."""
+    """The cells of an Event, in either of its two API groups."""
     about = obj.get("involvedObject") or obj.get("regarding") or {}
     source = obj.get("source") or obj.get("deprecatedSource") or {}
     first = obj.get("firstTimestamp") or obj.get("deprecatedFirstTimestamp") or obj.get("eventTime")
