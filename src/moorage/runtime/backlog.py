@@ -41,7 +41,10 @@ class Limits:
 
     @classmethod
     def for_workers(cls, workers: int) -> Limits:
-        """A server that hangs leaves a quarter of the workers to the others. Background work leaves half."""
+        """Derive the limits from the number of workers.
+
+        A server that hangs leaves a quarter of the workers to the others. Background work leaves half.
+        """
         return cls(per_server=max(1, workers * 3 // 4), background=max(1, workers // 2))
 
 

@@ -40,7 +40,7 @@ class Caches:
         """Objects that a reconcile is writing, whose watch events need not enqueue it again."""
 
     def reflector(self, rt: ResourceType) -> Reflector:
-        """Raises KeyError if no controller watches the type."""
+        """The reflector that caches a type. Raises KeyError if no controller watches the type."""
         try:
             return self._reflectors[rt]
         except KeyError:
@@ -195,9 +195,10 @@ class ReconcileContext:
             return None
 
     def _is_current(self, rt: ResourceType, live: JsonObject, desired: JsonObject, mark: str) -> bool:
-        """An object untouched since our last apply is current, even if the server normalized its values.
+        """Whether the live object already matches the desired manifest.
 
-        The annotation does not cover Secret values, so their digest is kept in memory only.
+        An object untouched since our last apply is current, even if the server normalized its values. The annotation
+        does not cover Secret values, so their digest is kept in memory only.
         """
         meta = live["metadata"]
         if (meta.get("annotations") or {}).get(APPLIED) != mark:
@@ -210,7 +211,11 @@ class ReconcileContext:
         return current
 
     async def _apply(self, rt: ResourceType, obj: JsonObject, *, known: bool) -> JsonObject:
-        """Force only if the object is known to be ours, so that a foreign one is detected and not taken over."""
+        """Apply an object, and cache the response.
+
+        The first attempt is forced only if the object is known to be ours, so that a foreign one is detected and not
+        taken over.
+        """
         try:
             response = await self.client.apply(rt, obj, force=known)
         except Conflict:

@@ -232,7 +232,10 @@ class Controller:
         return self._follow(key, outcome)
 
     def _schedule_probe(self, key: Key) -> None:
-        """A stalled edit or a long backoff must not let the verdict go stale."""
+        """Queue a resource again after the probe interval, if its reconcile runs probes.
+
+        A stalled edit or a long backoff must not let the verdict go stale.
+        """
         obj = self.ctx.cache.get(self.spec.kind.resource, key)
         if obj is not None and self.spec.reconcile_probes(obj):
             self.queue.add_after(key, self.ctx.probes.interval, Priority.BACKGROUND)

@@ -41,7 +41,10 @@ def _holds(live: Mapping[str, Any], name: str, value: Any) -> bool:
 
 
 def _list_contains(live: Sequence[Any], desired: Sequence[Any]) -> bool:
-    """Scalar lists must be equal. Lists of objects must contain ours in order, possibly with others between them."""
+    """Whether a live list contains the desired one.
+
+    Scalar lists must be equal. Lists of objects must contain ours in order, possibly with others between them.
+    """
     if not any(isinstance(item, Mapping) for item in desired):
         return len(live) == len(desired) and all(map(contains, live, desired))
     rest = iter(live)
@@ -49,7 +52,7 @@ def _list_contains(live: Sequence[Any], desired: Sequence[Any]) -> bool:
 
 
 def _same_quantity(live: Any, desired: Any) -> bool:
-    """`1000m` is stored as `1`."""
+    """Whether two values are the same quantity. For example, `1000m` is stored as `1`."""
     if not isinstance(live, str) or isinstance(desired, bool) or not isinstance(desired, str | int | float):
         return False
     try:

@@ -198,7 +198,7 @@ def manifest_files(
 
 
 def _unprunable(crd: JsonObject) -> JsonObject:
-    """Deleting a CRD deletes every resource of its kind."""
+    """Annotate a CRD so that it is not pruned, because deleting a CRD deletes every resource of its kind."""
     return {**crd, "metadata": {**crd["metadata"], "annotations": {SYNC_OPTIONS: NO_PRUNING[SYNC_OPTIONS]}}}
 
 

@@ -87,14 +87,14 @@ class LazyReflector(Reflector):
         self._fetching = KeyedLocks()
 
     def get(self, key: Key) -> JsonObject | None:
-        """Raises NotLoaded for a stub."""
+        """The cached object, or None. Raises NotLoaded for a stub."""
         obj = self.peek(key)
         if obj is not None:
             self._use((obj,))
         return obj
 
     def list(self, namespace: str | None = None, *, index: str = "", value: str = "") -> tuple[JsonObject, ...]:
-        """Raises NotLoaded if any match is a stub."""
+        """The cached objects that match. Raises NotLoaded if any match is a stub."""
         found = super().list(namespace, index=index, value=value)
         self._use(found)
         return found

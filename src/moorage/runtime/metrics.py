@@ -125,12 +125,15 @@ class Metrics:
         self._queues[name] = queue
 
     def watch_observer(self, resource: str) -> Callable[[str], None]:
-        """For `Reflector.on_failure`. The series start at zero, so that `increase` sees the first failure."""
+        """Create the callback for `Reflector.on_failure`, which counts watch failures.
+
+        The series start at zero, so that `increase` sees the first failure.
+        """
         counters = {cause: self.watch_failures.labels(resource, cause) for cause in ("silent", "error")}
         return lambda cause: counters[cause].inc()
 
     def client_observer(self, host: str) -> Callable[[str, int], None]:
-        """For `kube.Client.observe`."""
+        """Create the callback for `kube.Client.observe`, which counts requests."""
 
         @cache
         def labels(method: str, status: int) -> Labels:
@@ -186,7 +189,10 @@ class _Factory:
         return Counter(name, doc, labels, registry=self.registry)
 
     def series(self, kind: Literal["gauge", "counter"], name: str, doc: str, *labels: str) -> Series:
-        """For values that change with every reconcile or request, at a third of the cost of a library metric."""
+        """Register a metric for values that change with every reconcile or request.
+
+        It has a third of the cost of a library metric.
+        """
         return Series(kind, name, doc, labels, registry=self.registry)
 
     def resource_gauge(self, name: str, doc: str, *labels: str) -> Series:

@@ -228,7 +228,10 @@ class Prober:
 
 
 async def _attempt(ctx: Context, entry: _Entry) -> Check:
-    """The probes of one account run in turn, so that a wrong password costs one attempt in total."""
+    """Run a probe, or return its account's last refusal while that account is in backoff.
+
+    The probes of one account run in turn, so that a wrong password costs one attempt in total.
+    """
     attempts = entry.attempts
     if attempts is None:
         return await _run(entry.probe)

@@ -202,7 +202,10 @@ class Queue:
         self.add(key, self._timers.pop(key).priority)
 
     def _wake_if_ready(self) -> None:
-        """Workers may be idle because of a limit. Each one that resumes wakes the next."""
+        """Wake one idle worker if a key is ready.
+
+        Workers may be idle because of a limit. Each one that resumes wakes the next.
+        """
         if self._getters and self._waiting.peek() is not None:
             self._wake_one()
 

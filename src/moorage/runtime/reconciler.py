@@ -97,7 +97,10 @@ class Reconciler:
                 await self._preload(reflector)
 
     async def _preload(self, reflector: LazyReflector) -> None:
-        """Without this, a reconcile that reads hundreds of Secrets would start again for each of them."""
+        """Load the stubs of all objects that this controller's watches map to a resource.
+
+        Without this, a reconcile that reads hundreds of Secrets would start again for each of them.
+        """
         watches = [watch for watch in self.spec.watches if watch.resource == reflector.resource]
         keys = reflector.stubs(lambda obj: any(any(watch.keys(obj, self.ctx.cache)) for watch in watches))
         with suppress(MoorageError):  # an object that this reconcile needs fails again when it is read

@@ -119,7 +119,10 @@ class Reflector:
         return await self._relisted
 
     async def _list_and_watch(self, relisted: asyncio.Future[bool] | None) -> None:
-        """`relisted` receives the outcome of the first list."""
+        """List and then watch until cancelled, listing again after a failure.
+
+        `relisted` receives the outcome of the first list.
+        """
         failures = 0
         while True:
             try:
@@ -325,5 +328,8 @@ def version_of(obj: JsonObject) -> int:
 
 
 def _number(version: str) -> int:
-    """Since Kubernetes 1.35, a type's resourceVersions are guaranteed to be increasing integers."""
+    """A resourceVersion as an integer, or 0 if it is not one.
+
+    Since Kubernetes 1.35, a type's resourceVersions are guaranteed to be increasing integers.
+    """
     return int(version) if version.isdecimal() else 0

@@ -130,7 +130,7 @@ class Watch:
 
 
 def no_keys(_obj: JsonObject, _caches: Caches) -> Iterable[Key]:
-    """For types that are cached but trigger no reconcile."""
+    """Enqueue nothing. This is for types that are cached but trigger no reconcile."""
     return ()
 
 

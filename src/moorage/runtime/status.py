@@ -51,7 +51,10 @@ def desired_status(
 
 
 def _with_advice(desired: Sequence[Condition], held: HeldChange | None) -> Sequence[Condition]:
-    """kubectl and GitOps tools show Ready. Our commands show its cause, and add their own advice."""
+    """Append the advice about a held change to the Ready message.
+
+    kubectl and GitOps tools show Ready. Our commands show its cause, and add their own advice.
+    """
     ready = conditions.find(desired, "Ready")
     if not (held and ready and (ready.reason == CHANGE_HELD_BACK or conditions.first_cause(ready, desired))):
         return desired
@@ -68,7 +71,10 @@ def _health(obj: JsonObject, report: Report, *, changed: bool) -> JsonObject:
 
 
 def _with_reconciling(desired: Sequence[Condition], health: Health) -> Sequence[Condition]:
-    """Helm and Flux do not read the verdict, but they keep waiting for a Ready resource that has this condition."""
+    """Add the Reconciling condition while a Ready resource's health blocks success, and remove it afterwards.
+
+    Helm and Flux do not read the verdict, but they keep waiting for a Ready resource that has this condition.
+    """
     others = [item for item in desired if (item.type, item.reason) != (RECONCILING, NOT_WORKING)]
     if not health.blocks_success or not _is_ready(others) or conditions.find(others, RECONCILING):
         return others

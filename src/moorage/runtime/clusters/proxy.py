@@ -76,7 +76,11 @@ class _Service:
 
 
 def _raise_for_proxy_error(response: Response) -> None:
-    """Never pass on the API server's own errors: a caller would take its 404 to mean that a remote object is gone."""
+    """Raise a transport error if the response comes from the API server instead of the proxied service.
+
+    The API server's own errors are never passed on, because a caller would take its 404 to mean that a remote object is
+    gone.
+    """
     if response.body.strip() == b"404 page not found":
         raise ConnectError("the target's API server does not proxy requests")
     try:

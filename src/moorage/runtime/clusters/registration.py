@@ -33,5 +33,8 @@ def kubeconfig_for(namespace: str, key: Key, secret: JsonObject | None) -> bytes
 
 
 def connection_of(key: Key, kubeconfig: bytes) -> Connection:
-    """Raises InputError if the kubeconfig is unusable, names a file or runs a program."""
+    """Parse the kubeconfig from a Secret into a connection.
+
+    Raises InputError if the kubeconfig is unusable, names a file or runs a program.
+    """
     return parse_kubeconfig(kubeconfig.decode(errors="replace"), f"the kubeconfig in Secret {key}")

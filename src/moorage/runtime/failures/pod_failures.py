@@ -123,7 +123,10 @@ def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
 
 
 def _is_on_lost_node(pod: JsonObject) -> bool:
-    """Kubernetes marks the pods of such a node as not ready, and leaves the kubelet's last report of the containers."""
+    """Whether the pod's conditions suggest that its node is unreachable.
+
+    Kubernetes marks the pods of such a node as not ready, and leaves the kubelet's last report of the containers.
+    """
     if (pod.get("spec") or {}).get("readinessGates"):
         return False  # a gate has the same effect
 
@@ -146,7 +149,10 @@ def _unfinished_containers(pod: JsonObject) -> list[JsonObject]:
 
 
 def _is_initializing(pod: JsonObject, container: JsonObject) -> bool:
-    """An init container can be reported as ready during each retry, which would hide its failure meanwhile."""
+    """Whether this is a running init container, other than a sidecar.
+
+    An init container can be reported as ready during each retry, which would hide its failure meanwhile.
+    """
     is_init = container in (_status(pod).get("initContainerStatuses") or ())
     is_sidecar = _declared(pod, container).get("restartPolicy") == "Always"
     return is_init and not is_sidecar and "running" in (container.get("state") or {})

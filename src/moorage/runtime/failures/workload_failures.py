@@ -66,7 +66,10 @@ async def _refusal(ctx: ReconcileContext, workload: JsonObject, pods: Iterable[J
 
 
 async def _unbound_claim(ctx: ReconcileContext, pod: JsonObject, clean: Clean) -> str:
-    """The scheduler does not name the claim, and reports nothing while it waits for a provisioner."""
+    """Describe the pod's first unbound claim, or return "".
+
+    The scheduler does not name the claim, and reports nothing while it waits for a provisioner.
+    """
     for volume in (pod.get("spec") or {}).get("volumes") or ():
         name = text_at(volume, "persistentVolumeClaim", "claimName")
         if not name or not ctx.cache.holds(PVCS):
@@ -79,7 +82,10 @@ async def _unbound_claim(ctx: ReconcileContext, pod: JsonObject, clean: Clean) -
 
 
 async def _setup_failure(ctx: ReconcileContext, pod: JsonObject, clean: Clean) -> str:
-    """The kubelet reports failed mounts and network setup only as events."""
+    """Describe why a pending pod cannot be set up, or return "".
+
+    The kubelet reports failed mounts and network setup only as events.
+    """
     if pod_condition(pod, "PodReadyToStartContainers").get("status") != "False":
         return ""
     event = await _last_event(ctx, pod, _SETUP_EVENTS) if text_at(pod, "status", "phase") == "Pending" else None

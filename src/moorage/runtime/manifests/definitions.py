@@ -116,7 +116,10 @@ def _namespace(item: Manifest) -> str:
 
 
 def _content(item: Manifest) -> JsonObject:
-    """An apply ignores the status, and the namespace is already known to be the same."""
+    """The object with its status and namespace cleared, for comparison.
+
+    An apply ignores the status, and the namespace is already known to be the same.
+    """
     return item.object | {"status": None, "metadata": item.object["metadata"] | {"namespace": None}}
 
 
@@ -135,5 +138,5 @@ def _difference(first: Any, second: Any, path: str) -> str:
 
 
 def _as_json(value: Any) -> str:
-    """Python's own comparison takes `true` for 1."""
+    # Values are compared as JSON, because Python's own comparison takes `true` for 1.
     return json.dumps(value, sort_keys=True, default=str)

@@ -123,7 +123,7 @@ def _is_object(value: Any) -> bool:
 
 
 def _is_exempt(request: JsonObject) -> bool:
-    """Deletions, connections, subresources and terminating objects are always allowed."""
+    # Deletions, connections, subresources and terminating objects are always allowed.
     if request.get("operation") not in ("CREATE", "UPDATE") or request.get("subResource"):
         return True
     return bool(request["object"]["metadata"].get("deletionTimestamp"))
