@@ -74,7 +74,10 @@ def _require_suite(recipe: LoadedRecipe) -> str:
 
 
 def _apt_arguments(spec: RecipeFile) -> str:
-    """APT_SOURCES is in Base64, because it has several lines. A source with HTTPS needs the certificates first."""
+    """The Containerfile lines that declare APT's build arguments and install custom sources.
+
+    APT_SOURCES is in Base64, because it has several lines. A source with HTTPS needs the certificates first.
+    """
     return (
         f'ARG APT_OPTIONS=""\nARG APT_SOURCES="{b64encode(spec.apt_sources.encode()).decode()}"\n'
         f'RUN [ -z "$APT_SOURCES" ] || {{ {_UPDATE} \\\n && {_INSTALL} ca-certificates \\\n'

@@ -101,7 +101,7 @@ def free_indexes(job: JsonObject, pods: Sequence[JsonObject]) -> list[int]:
 
 
 def _restarts(pod: JsonObject) -> int:
-    """With `restartPolicy: OnFailure`, container restarts count as failures."""
+    # With `restartPolicy: OnFailure`, container restarts count as failures.
     if pod["spec"].get("restartPolicy") != "OnFailure":
         return 0
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
@@ -188,7 +188,7 @@ def _status(job: JsonObject, count: _Count, at: datetime) -> JsonObject:
 
 
 def _ranges(numbers: list[int]) -> str:
-    """`0-2,5` for 0, 1, 2, 5."""
+    """Format sorted numbers as ranges, such as `0-2,5` for 0, 1, 2, 5."""
     groups: list[list[int]] = []
     for number in numbers:
         if groups and groups[-1][-1] == number - 1:

@@ -72,7 +72,7 @@ def _from_host(suite: str, host: Sequence[AptSource]) -> list[AptSource]:
 
 
 def _pocket(release: str) -> str:
-    """Such as `-security` for `trixie-security`."""
+    """The suffix of a release's name, such as `-security` for `trixie-security`."""
     return release.removeprefix(release.partition("-")[0])
 
 

@@ -203,7 +203,10 @@ class ServiceProxy:
         return not failed
 
     async def _serve(self, service: JsonObject, number: int, where: Backend) -> bool:
-        """Listen only while there are backends, so that connections are otherwise refused, as on Kubernetes."""
+        """Start or stop the listener of one Service port, and return False if it cannot be bound.
+
+        It listens only while there are backends, so that connections are otherwise refused, as on Kubernetes.
+        """
         key = key_of(service)
         item = self._open.get((key, number, where))
         if item is None:

@@ -219,5 +219,5 @@ def read_exit(folder: Path) -> Exit | None:
 
 
 def _lost(running: Running | None) -> Exit:
-    """The supervisor itself was killed, and the sandbox died with it."""
+    """The exit of a run whose supervisor was itself killed. The sandbox died with it."""
     return Exit(_KILLED_SUPERVISOR, running.started_at if running else shim.now(), shim.now())

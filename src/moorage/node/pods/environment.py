@@ -41,7 +41,10 @@ class PodContext:
 
 
 def expand(text: str, values: Mapping[str, str]) -> str:
-    """`$(NAME)` replaced by its value; an unknown name stays as it is, `$$(NAME)` is the literal `$(NAME)`."""
+    """Replace each `$(NAME)` with its value.
+
+    An unknown name stays as it is, and `$$(NAME)` is the literal `$(NAME)`.
+    """
 
     def one(found: re.Match[str]) -> str:
         return "$" if found[1] else values.get(found[2], found[0])

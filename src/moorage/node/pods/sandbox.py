@@ -104,7 +104,7 @@ def _placed(box: Sandbox) -> list[Mount]:
 
 
 def _allowed(target: str, mount: Mount) -> str:
-    """The target, if a volume may be mounted there."""
+    """Return the target, or raise InputError if no volume may be mounted there."""
     inside = any(target == folder or _is_below(target, folder) for folder in _KERNELS)
     if target == "/" or (inside and not any(target == path or _is_below(target, path) for path in _ALLOWED)):
         fix = "Mount it elsewhere; below /dev only /dev/shm can be mounted"
@@ -145,7 +145,7 @@ def _fits(rootfs: RootFs, mount: Mount) -> bool:
 
 
 def _folder(rootfs: RootFs, path: str, opened: frozenset[str], taken: frozenset[str]) -> Iterator[str]:
-    """Rebuilds an opened folder: subfolders that are opened too, links, and binds of the rest."""
+    """Yield the arguments that rebuild an opened folder: its opened subfolders, links, and binds of the rest."""
     if path != "/":
         yield from ("--perms", "0755", "--dir", path)
     for name in rootfs.children(path):
