@@ -7,17 +7,13 @@ import signal
 from collections.abc import Coroutine, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from moorage.core.meta import JsonObject
 from moorage.node.pods.probe_actions import HandlerRunner, named_ports
+from moorage.node.pods.record import ContainerRecord
 from moorage.node.pods.status import is_sidecar
 from moorage.supervision import spawn
-
-if TYPE_CHECKING:
-    from moorage.node.pods.record import ContainerRecord
-    from moorage.node.pods.worker import Worker
-
 
 HOOK_EXIT_WINDOW: Final = 1.0
 """If a container exits within this many seconds of its hook failing, its exit is taken to be the cause."""
@@ -25,15 +21,28 @@ DRAINED: Final = "POD_DRAINED"
 """Environment variable that tells a hook that traffic has already drained."""
 
 
+class StoppingWorker(Protocol):
+    """The part of a pod's worker that is needed to stop its containers."""
+
+    pod_ip: str
+    records: dict[str, ContainerRecord]
+    updated: asyncio.Event
+
+    @property
+    def grace(self) -> float: ...
+
+    def warn(self, reason: str, message: str) -> None: ...
+
+
 @dataclass(frozen=True, slots=True)
 class Deadline:
     """The end of a pod's grace period, hooks included. A later deletion may shorten it."""
 
-    worker: Worker
+    worker: StoppingWorker
     begun: float
 
     @classmethod
-    def of(cls, worker: Worker) -> Deadline:
+    def of(cls, worker: StoppingWorker) -> Deadline:
         """Start the grace period now."""
         return cls(worker, asyncio.get_running_loop().time())
 
@@ -53,7 +62,7 @@ class Deadline:
                 continue
 
 
-async def stop_pod(worker: Worker, *, drained: bool = False) -> None:
+async def stop_pod(worker: StoppingWorker, *, drained: bool = False) -> None:
     """Stop the main containers in parallel, then sidecars in reverse order, within one grace period.
 
     Args:
@@ -67,7 +76,9 @@ async def stop_pod(worker: Worker, *, drained: bool = False) -> None:
         await stop_container(worker, record, deadline, drained=drained)
 
 
-async def stop_container(worker: Worker, record: ContainerRecord, deadline: Deadline, *, drained: bool = False) -> None:
+async def stop_container(
+    worker: StoppingWorker, record: ContainerRecord, deadline: Deadline, *, drained: bool = False
+) -> None:
     run = record.run
     if run is None or run.ended.is_set():
         return
@@ -85,7 +96,9 @@ async def stop_container(worker: Worker, record: ContainerRecord, deadline: Dead
         await run.ended.wait()
 
 
-async def _hook(worker: Worker, record: ContainerRecord, deadline: Deadline, extra_env: Mapping[str, str]) -> None:
+async def _hook(
+    worker: StoppingWorker, record: ContainerRecord, deadline: Deadline, extra_env: Mapping[str, str]
+) -> None:
     """Run the preStop hook, and emit an event if it fails for any reason but the container exiting."""
     run = record.run
     assert run is not None

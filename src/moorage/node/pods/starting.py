@@ -4,28 +4,49 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from moorage.core.errors import InputError
+from moorage.core.meta import JsonObject
 from moorage.files import sync_directory
 from moorage.node.images.rootfs import RootFs
 from moorage.node.images.store import Pending
 from moorage.node.pods import launch, status
 from moorage.node.pods.environment import Missing
+from moorage.node.pods.host import Host
 from moorage.node.pods.plan import PodSetup, RunAsRoot, launch_spec, working_directory
-
-if TYPE_CHECKING:
-    from moorage.node.pods.record import ContainerRecord
-    from moorage.node.pods.worker import Worker
+from moorage.node.pods.record import ContainerRecord
+from moorage.node.pods.volumes import VolumePath
 
 _RETRY_DELAY = 5.0
 """Seconds before retrying a container with a missing dependency."""
 
 
-async def start_container(worker: Worker, record: ContainerRecord) -> None:
+class StartingWorker(Protocol):
+    """The part of a pod's worker that is needed to start its containers."""
+
+    host: Host
+    pod: JsonObject
+    uid: str
+    pod_ip: str
+    folder: Path
+    user: int | None
+    places: Mapping[str, VolumePath]
+
+    def watch(self, record: ContainerRecord) -> None: ...
+
+    def sync_at(self, when: float) -> None: ...
+
+    def record_event(self, reason: str, message: str) -> None: ...
+
+    def warn(self, reason: str, message: str) -> None: ...
+
+
+async def start_container(worker: StartingWorker, record: ContainerRecord) -> None:
     """Start the container's next run if its image and configuration are available."""
     rootfs = _image(worker, record)
     if rootfs is None:
@@ -52,7 +73,7 @@ async def start_container(worker: Worker, record: ContainerRecord) -> None:
     worker.watch(record)
 
 
-def _launch_spec(worker: Worker, record: ContainerRecord, rootfs: RootFs, run: Path) -> launch.LaunchSpec:
+def _launch_spec(worker: StartingWorker, record: ContainerRecord, rootfs: RootFs, run: Path) -> launch.LaunchSpec:
     run.mkdir(parents=True, mode=0o700)
     sync_directory(run.parent)
     setting = PodSetup(worker.host.facts(worker.pod, worker.pod_ip), worker.places, worker.folder / "etc", worker.user)
@@ -63,7 +84,7 @@ def _launch_spec(worker: Worker, record: ContainerRecord, rootfs: RootFs, run: P
     return replace(what, cgroup=cgroup, supervisor=worker.host.supervisor)
 
 
-def _image(worker: Worker, record: ContainerRecord) -> RootFs | None:
+def _image(worker: StartingWorker, record: ContainerRecord) -> RootFs | None:
     reference = str(record.container.get("image", ""))
     found = worker.host.images.lookup(reference, record.container.get("imagePullPolicy", "IfNotPresent"))
     if isinstance(found, Pending):
@@ -75,7 +96,7 @@ def _image(worker: Worker, record: ContainerRecord) -> RootFs | None:
     return found.rootfs
 
 
-def _not_startable(worker: Worker, record: ContainerRecord, error: InputError | launch.StartError) -> None:
+def _not_startable(worker: StartingWorker, record: ContainerRecord, error: InputError | launch.StartError) -> None:
     """Record a failure to create the container and schedule a retry. This does not count as a restart."""
     shutil.rmtree(record.run_folder, ignore_errors=True)
     record.attempt -= 1
@@ -85,7 +106,7 @@ def _not_startable(worker: Worker, record: ContainerRecord, error: InputError | 
     worker.sync_at(asyncio.get_running_loop().time() + _RETRY_DELAY)
 
 
-def _drop_old_logs(worker: Worker, record: ContainerRecord) -> None:
+def _drop_old_logs(worker: StartingWorker, record: ContainerRecord) -> None:
     """Delete old logs, but keep the last run's for `kubectl logs --previous`."""
     folder = worker.host.log(worker.pod, record.name, record.attempt).parent
     for old in folder.glob(f"{record.attempt - 2}.log*"):
