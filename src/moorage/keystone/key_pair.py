@@ -66,7 +66,10 @@ def read_pair(data: Mapping[str, bytes]) -> Pair | str:
 
 @lru_cache(maxsize=64)
 def _pair(certificate: bytes, key: bytes) -> Pair | str:
-    """Cached, because validating an RSA key takes about 100 ms."""
+    """Validate a certificate and its key, and return the pair or the reason why it is unusable.
+
+    The result is cached, because validating an RSA key takes about 100 ms.
+    """
     try:
         found = x509.load_pem_x509_certificates(certificate)[0]
     except ValueError:

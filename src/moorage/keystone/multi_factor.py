@@ -6,7 +6,10 @@ from moorage.core.meta import JsonObject
 
 
 def rules_in_effect(user: JsonObject) -> tuple[tuple[str, ...], ...]:
-    """A login must use all methods of one rule, if there is any."""
+    """Return the multi-factor rules that apply to a user.
+
+    A login must use all methods of one rule, if there is any.
+    """
     options = user.get("options") or {}
     if not options.get("multi_factor_auth_enabled", True):
         return ()

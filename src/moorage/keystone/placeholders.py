@@ -66,7 +66,7 @@ def _secret(keystone: Key, suffix: str, data: Mapping[str, bytes]) -> JsonObject
 
 @cache
 def _pair() -> tuple[bytes, bytes]:
-    """Certificate and key, PEM."""
+    """Build the placeholder certificate and its key, both in PEM format."""
     p, q = (_number(label) + offset for label, offset in _OFFSETS)
     exponent = 65537
     d = pow(exponent, -1, (p - 1) * (q - 1))

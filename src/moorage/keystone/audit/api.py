@@ -84,7 +84,10 @@ class Api(CloudSession):
         return decoded
 
     def anonymous_status(self, path: str, headers: Mapping[str, str], body: JsonObject | None) -> int:
-        """POST without a token. Returns 0 for an error that is not Keystone's own, such as that of a proxy."""
+        """POST without a token and return the status.
+
+        Returns 0 for an error that is not Keystone's own, such as that of a proxy.
+        """
         response = self._send(
             "POST", path, json=body, headers=dict(headers), authenticated=False, timeout=_ANONYMOUS_TIMEOUT
         )
@@ -92,7 +95,10 @@ class Api(CloudSession):
         return status if error_of(path, status, json_of(response), ()).is_keystones else 0
 
     def auth_methods(self) -> list[str] | None:
-        """Keystone lists its `[auth] methods` when it refuses a protocol that is not among them."""
+        """Return Keystone's `[auth] methods`, or None if the response does not list them.
+
+        Keystone lists them when it refuses a protocol that is not among them.
+        """
         response = self._send("GET", _UNKNOWN_PROTOCOL, authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
         try:
             return list(json_of(response)["error"]["identity"]["methods"])
@@ -100,7 +106,10 @@ class Api(CloudSession):
             return None
 
     def shows_debug_details(self) -> bool | None:
-        """Keystone names `insecure_debug` when it explains a refusal. No account is named, so none can be locked."""
+        """Whether Keystone's refusals include debug details, or None if the response is not Keystone's own 401.
+
+        Keystone names `insecure_debug` when it explains a refusal. The request names no account, so none can be locked.
+        """
         response = self._send("GET", "/auth/projects", authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
         if response.status_code != 401 or not error_of("", 401, json_of(response), ()).is_keystones:
             return None

@@ -79,7 +79,7 @@ def _domain_file(file: DomainFile, label: str, result: Imported) -> None:
 
 
 def _refuse_file(name: str) -> str:
-    """A path from the cloud must never make the audit read a file of this machine."""
+    # A path from the cloud must never make the audit read a file of this machine.
     raise InputError(name, "is on the Keystone hosts")
 
 

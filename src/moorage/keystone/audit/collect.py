@@ -77,7 +77,10 @@ def collect(
     *,
     no_trusts: bool = False,
 ) -> Snapshot:
-    """Raises InputError if the credential can read nothing, and TransportError if Keystone stops responding."""
+    """Read everything that the audit checks into a snapshot, and record what could not be read as gaps.
+
+    Raises InputError if the credential can read nothing, and TransportError if Keystone stops responding.
+    """
     reader = _Reader(api, progress)
     snapshot = reader.snapshot
     if api.access.domain_scoped:
@@ -214,7 +217,10 @@ class _Reader:
                         self.snapshot.missing_groups.add(group)
 
     def _may_read(self, what: str, id: str, domain: str = "") -> bool:
-        """Avoid a directory that has failed. Without its domain, an actor with a mapped ID may be in any of them."""
+        """Whether an actor can be read without using a directory that has failed. If it cannot, record a gap.
+
+        When its domain is not known, an actor with a mapped ID may be in any directory.
+        """
         failed = {*self._failed_domains, *self.snapshot.failed_directories, *self.snapshot.silent_directories}
         is_risky = domain in failed if domain else bool(failed) and is_mapped_id(id)
         if is_risky:
@@ -231,7 +237,10 @@ class _Reader:
             return False
 
     def read_mapped_roles(self) -> None:
-        """A rule may also name a role of the user's domain, which the list of roles leaves out."""
+        """Record which of the roles that mapping rules name do not exist.
+
+        A rule may also name a role of the user's domain, which the list of roles leaves out.
+        """
         snapshot = self.snapshot
         rules = list(rules_of(self.snapshot))
         missing = {name for rule in rules for name in rule.role_names()}
@@ -248,7 +257,10 @@ class _Reader:
         snapshot.missing_roles = missing if is_complete else set()
 
     def read_assignments(self) -> None:
-        """Keystone looks names up in the directories. If one is broken, the list without names still works."""
+        """Read all role assignments, with names if possible.
+
+        Keystone looks names up in the directories. If one is broken, the list without names still works.
+        """
         self._progress("reading role assignments, which can take minutes on a large cloud")
         gaps = len(self.snapshot.gaps)
         for what, query in (("names in role assignments", {"include_names": "true"}), ("role assignments", {})):
@@ -317,7 +329,10 @@ class _Reader:
                 holder.roles.append(direct_role(assignment, known))
 
     def _users_of(self, provider: str) -> list[JsonObject]:
-        """Keystone serves these queries from its database, not from a directory."""
+        """List the enabled users of an identity provider.
+
+        Keystone serves these queries from its database, not from a directory.
+        """
         snapshot = self.snapshot
         domain_id = snapshot.providers.items[provider].get("domain_id") or ""
         rules = [rule.to_wire() for rule in rules_of_provider(snapshot, provider)]
@@ -380,7 +395,10 @@ class _Reader:
         return trusts
 
     def read_trust_leftovers(self, trusts: Collection[JsonObject]) -> None:
-        """Keystone also lists trusts that have ended, although they can be neither used nor deleted."""
+        """Record the live trusts and the EC2 credentials of trusts, for a cloud that should have none.
+
+        Keystone also lists trusts that have ended, although they can be neither used nor deleted.
+        """
         live = {id: item for id, item in trusts.items.items() if not has_ended(item)}
         self.snapshot.forbidden_trusts = Collection(live, trusts.is_complete)
 
@@ -405,7 +423,10 @@ class _Reader:
 
     @contextmanager
     def _reading(self, what: str, *, may_be_absent: bool = False, domain: str | None = None) -> Iterator[None]:
-        """`domain` is the one whose directory the request may use, or "" if that is not known."""
+        """Record a failed request in the block as a gap. Raise TransportError if Keystone repeatedly does not respond.
+
+        `domain` is the domain whose directory the request may use, or "" if that is not known.
+        """
         unreachable = self._unreachable + 1
         self._unreachable = 0
         try:
@@ -446,7 +467,10 @@ class _Reader:
 
 
 def _trust_of(credential: JsonObject) -> str:
-    """The owner of a credential can store any text as its blob."""
+    """Return the trust ID in an EC2 credential's blob, or "".
+
+    The owner of a credential can store any text as its blob.
+    """
     try:
         return str(json.loads(credential["blob"])["trust_id"] or "")
     except (LookupError, RecursionError, TypeError, ValueError):

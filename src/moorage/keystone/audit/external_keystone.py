@@ -74,7 +74,7 @@ def _admin_credential(api: Api, holder: Imported) -> JsonObject:
 
 
 def _is_protected(url: str) -> bool:
-    """The operator sends its credential over plain http only on loopback."""
+    """Whether the URL uses https or a loopback address. The operator sends its credential to no other URL."""
     host = urlsplit(url).hostname or ""
     try:
         return url.startswith("https://") or host == "localhost" or ipaddress.ip_address(host).is_loopback

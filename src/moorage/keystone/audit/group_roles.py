@@ -17,7 +17,10 @@ _MAX_PLAIN: Final = 32
 
 
 def declare(snapshot: Snapshot, result: Imported) -> None:
-    """Groups that share a name get an entry each. Admission refuses that, while merging them could widen access."""
+    """Add the role assignments of the domain's groups to an imported backend, and claim them if all were seen.
+
+    Groups that share a name get an entry each. Admission refuses that, while merging them could widen access.
+    """
     if not snapshot.has_all_assignments:
         leave_out(result, "the audit did not see every role assignment with its names; see NOT SEEN")
         return

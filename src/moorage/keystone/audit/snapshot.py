@@ -144,7 +144,10 @@ class Snapshot:
 
 
 def is_admin_role(role: JsonObject) -> bool:
-    """oslo.policy compares role names without regard to case. A domain's own roles never reach a token."""
+    """Whether this is the global admin role.
+
+    oslo.policy compares role names without regard to case. A domain's own roles never reach a token.
+    """
     return str(role.get("name", "")).lower() == "admin" and not (role.get("domain_id") or role.get("domain"))
 
 

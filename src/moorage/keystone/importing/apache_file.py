@@ -34,6 +34,6 @@ def parse(file: str, text: str) -> Iterator[Directive]:
 
 
 def _unquoted(word: re.Match[str]) -> str:
-    """httpd unescapes only backslashes and the enclosing quote."""
+    # httpd unescapes only backslashes and the enclosing quote.
     quote = "" if word[3] else word[0][0]
     return re.sub(rf"\\([\\{quote}])", r"\1", word[1] or word[2] or word[3] or "")

@@ -103,7 +103,10 @@ class _Conversion:
             self._result.notes.append(f"OIDCSessionMaxDuration is omitted, because sessionSeconds must be {limits}")
 
     def bearer(self) -> None:
-        """Like the module, prefer introspection. Other keys than the provider's would admit other tokens."""
+        """Import the settings for bearer tokens, preferring introspection as the module does.
+
+        JWT verification is imported only with the provider's own keys, because other keys would admit other tokens.
+        """
         keys = self._settings.get(JWKS)
         if self._settings.get(INTROSPECTION):
             field = "oauth2Introspection"

@@ -154,7 +154,7 @@ class OidcConfig:
 
     @property
     def issuers(self) -> list[str]:
-        """An issuer that is derived from a discovery URL lacks any final slash."""
+        """The issuers of all configured providers. One that is derived from a discovery URL lacks any final slash."""
         if self.values_of("OIDCMetadataDir"):
             return list(self.metadata)
         derived = [url.partition("/.well-known/")[0] for url in self.values_of("OIDCProviderMetadataURL")]
@@ -195,7 +195,7 @@ class OidcConfig:
         return ProviderSettings(values, frozenset(requirements))
 
     def _directives_of(self, provider: str) -> list[Directive]:
-        """Leave out the sections of other providers, other modules and other paths."""
+        """Return a provider's directives, without the sections of other providers, other modules and other paths."""
         types = {item.location: item.value.lower() for item in self.directives if item.name == "AuthType"}
 
         # A renamed provider must not lose its restrictions unnoticed.
@@ -211,7 +211,10 @@ class OidcConfig:
         return [item for item in self.directives if applies(item.location)]
 
     def _bearer_issuers(self) -> list[str]:
-        """Bearer settings are server-wide, but verify only the tokens of the provider whose endpoint they name."""
+        """Return the issuers whose endpoints the bearer settings name, or else all issuers.
+
+        Bearer settings are server-wide, but verify only the tokens of the provider whose endpoint they name.
+        """
         urls = [*self.values_of(JWKS), *self.values_of(INTROSPECTION)]
         named = [
             issuer for issuer, files in self.metadata.items() if any(url in urls for url in files.provider.values())
@@ -224,7 +227,10 @@ def _as_directives(files: Metadata) -> dict[str, str]:
 
 
 def _members(files: Metadata) -> Iterator[tuple[str, object]]:
-    """Later entries override earlier ones."""
+    """Yield the settings in a provider's metadata files, under the names of the equivalent directives.
+
+    Later entries override earlier ones.
+    """
     methods = files.provider.get("token_endpoint_auth_methods_supported")
     if isinstance(methods, list) and methods and "client_secret_basic" not in methods:
         yield "OIDCProviderTokenEndpointAuth", methods[0]

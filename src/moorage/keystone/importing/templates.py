@@ -22,7 +22,10 @@ def is_template(text: str) -> bool:
 
 
 def refuse_statements(file: str, text: str) -> None:
-    """A line that starts with template syntax can add or remove any option, so no placeholder can stand for it."""
+    """Raise InputError for a line that starts with template syntax.
+
+    Such a line can add or remove any option, so no placeholder can stand for it.
+    """
     for number, line in enumerate(text.split("\n"), 1):
         if _STRUCTURE.match(line):
             raise InputError(f"{file}:{number}", "this line is template syntax", _FIX)

@@ -35,7 +35,7 @@ def is_below(dn: str, tree: str) -> bool:
 
 
 def dns_domain(dn: str) -> str:
-    """`corp.example.org` for `DC=corp,DC=example,DC=org`."""
+    """Return the DNS domain of a DN, such as `corp.example.org` for `DC=corp,DC=example,DC=org`."""
     return ".".join(part.value for part in parts(dn) if part.attribute == "dc")
 
 

@@ -153,7 +153,10 @@ def _ppolicy_expired(account: Account) -> Step | None:
 
 
 def _shadow_expired(account: Account) -> Step | None:
-    """The attribute counts days, and only Unix hosts enforce it."""
+    """Return a warning if the account has expired according to `shadowExpire`.
+
+    The attribute counts days, and only Unix hosts enforce it.
+    """
     if 0 < (account.number("shadowExpire") or 0) <= (account.now - _UNIX_EPOCH).days:
         message = "the account has expired (shadowExpire), but the directory still accepts it for a login"
         fix = "To end the user's access, exclude the account with spec.ldap.users.filter, or delete it"

@@ -48,7 +48,11 @@ async def read_keystone_user(
 
 
 def _failed_lookup(error: IdentityError) -> NoAnswer:
-    """Keystone has just responded, so the directory search is what ends a request that it never completes."""
+    """Describe a failed user lookup, and whether the failure also breaks logins.
+
+    Keystone has just responded to another request, so if it never completes this one, the directory search is the
+    cause.
+    """
     is_server_error = isinstance(error, ServerFailed) and error.is_keystones
     is_dropped = isinstance(error, Unreachable) and not isinstance(error, NotConnected)
     return NoAnswer(str(error), breaks_logins=is_server_error or is_dropped)
@@ -82,7 +86,10 @@ async def read_assignments(
 
 
 def _source(item: JsonObject, group_names: Mapping[str, str]) -> str:
-    """An effective assignment names its group only in a link."""
+    """Describe how the user gets a role: directly or through a group, and whether it is inherited.
+
+    An effective assignment names its group only in a link.
+    """
     group = text_at(item, "group", "name")
     if link := re.search(r"/groups/(.+)/users/", text_at(item, "links", "membership")):
         group = group_names.get(link[1], link[1])
@@ -92,7 +99,10 @@ def _source(item: JsonObject, group_names: Mapping[str, str]) -> str:
 
 
 def _declared_assignment(item: JsonObject) -> Assignment:
-    """An inherited assignment applies only below the scope that it names."""
+    """Convert a role assignment as Keystone stores it, without expanding inheritance.
+
+    An inherited assignment applies only below the scope that it names.
+    """
     assignment = _assignment(item)
     scope = item.get("scope") or {}
     if not scope.get("OS-INHERIT:inherited_to"):

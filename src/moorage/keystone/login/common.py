@@ -24,7 +24,10 @@ def is_failing(backend: KeystoneIdentityBackend) -> bool:
 def backend_steps(
     backend: KeystoneIdentityBackend, *, has_newer_facts: bool = False, has_daemon: bool = True
 ) -> Iterator[Step]:
-    """With `has_newer_facts`, the later steps are more precise than a failing verdict, which is then only a warning."""
+    """Yield a step if the backend is failing or is not Ready.
+
+    With `has_newer_facts`, the later steps are more precise than a failing verdict, which is then only a warning.
+    """
     if not has_daemon:
         yield from _last_apply(backend)
         return
@@ -45,7 +48,10 @@ def backend_steps(
 
 
 def _last_apply(backend: KeystoneIdentityBackend) -> Iterator[Step]:
-    """A state may be weeks old, so it only causes warnings. Without one, there is no status."""
+    """Yield a warning if the last apply is outdated, did not finish or found a failure.
+
+    The state may be weeks old, so it only causes warnings. Without a state, the backend has no status.
+    """
     status = backend.status
     ready = next((item for item in status.conditions if item.type == READY), None)
     if ready is None:

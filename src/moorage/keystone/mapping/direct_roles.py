@@ -137,6 +137,9 @@ def _can_name(reference: JsonObject, domain: Named) -> bool:
 
 
 def _can_become(template: str, value: str) -> bool:
-    """A placeholder stands for any text. Names ignore case, as they do in MySQL."""
+    """Whether a template can produce this value.
+
+    A placeholder stands for any text. Names ignore case, as they do in MySQL.
+    """
     pattern = _TEMPLATE_PART.sub(lambda part: "*" if part["placeholder"] else escape(part[0][0]), template)
     return bool(value) and fnmatchcase(value.lower(), pattern.lower())

@@ -166,7 +166,7 @@ def _broken(trace: RuleTrace) -> EntryTrace | None:
 
 
 def _placeholder_value(values: Values) -> str | list[str]:
-    """Keystone substitutes a single value as is, and any other number as a Python list."""
+    # Keystone substitutes a single value as is, and any other number as a Python list.
     return values[0] if len(values) == 1 else values
 
 
@@ -237,7 +237,10 @@ def _assemble(entries: Sequence[JsonObject]) -> Mapped:
 
 
 def _projects_entry(entries: Sequence[JsonObject]) -> JsonObject:
-    """Projects do not add up: the last entry that has any replaces the others."""
+    """Return the local entry whose projects apply, or an empty dict.
+
+    Projects do not add up: the last entry that has any replaces the others.
+    """
     return next(filter(sets_projects, reversed(entries)), {})
 
 

@@ -67,7 +67,10 @@ def with_project_domains(rules: Sequence[JsonObject], version: str, domain: str)
 
 
 def _drop_projects_json(rules: Sequence[JsonObject]) -> None:
-    """Only schema 3.0 accepts it. The entry must still replace the projects of earlier rules."""
+    """Remove `projects_json`, which only schema 3.0 accepts, from the rules in place.
+
+    The entry gets an empty list instead, because it must still replace the projects of earlier rules.
+    """
     for local in (local for rule in rules for local in rule["local"]):
         if local.pop(PROJECTS_JSON, None) is not None:
             local.setdefault("projects", [])
@@ -102,7 +105,7 @@ def revokes_roles(version: str) -> bool:
 
 
 def _number(version: str) -> float:
-    """Keystone also compares versions as numbers."""
+    # Keystone also compares versions as numbers.
     return float(version or 0)
 
 

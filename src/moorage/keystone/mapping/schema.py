@@ -22,7 +22,7 @@ def fault(rules: Any, *, schema_2: bool = False, schema_3: bool = False) -> str:
 
 
 def projects_fault(projects: Any) -> str:
-    """Like `fault`, for the claim that `projects_json` refers to."""
+    """Return the first fault in the value of the claim that `projects_json` refers to, or ""."""
     return next(_list(_PROJECT_2)(projects, "projects"), "")
 
 

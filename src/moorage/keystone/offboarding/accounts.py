@@ -50,7 +50,10 @@ def _source(user: JsonObject) -> Source:
 
 
 def _is_only_cached(api: Api, account: Account) -> bool:
-    """Keystone caches a user for minutes after their entry is deleted, but asks the directory for both of these."""
+    """Whether the user is gone from the directory and exists only in Keystone's cache.
+
+    Keystone caches a user for minutes after their entry is deleted, but asks the directory for both requests made here.
+    """
     try:
         api.get(f"/users/{quoted(account.id)}/groups")
     except NotFound:

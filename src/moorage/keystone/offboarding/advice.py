@@ -19,7 +19,10 @@ class Remainder(NamedTuple):
 
 
 def remainders(before: Account, after: Account, has_delegation: bool) -> Iterator[Remainder]:
-    """No API shows these lifetimes, so each is given with its option and default."""
+    """Yield the access that remains after offboarding, and when each kind ends.
+
+    No API shows these lifetimes, so each is given with its option and default.
+    """
     if after.source is Source.DIRECTORY and after.enabled:
         until = "you disable or delete the account in the directory. Then run this command again, with the user's ID"
         yield Remainder("directory-account", "the password login, and the roles of directory groups", until)
@@ -53,7 +56,10 @@ def remainders(before: Account, after: Account, has_delegation: bool) -> Iterato
 
 
 def undo_commands(before: Inventory, os_cloud: str | None) -> list[str]:
-    """Undo only what this run changes, so a user who was already disabled stays disabled."""
+    """Build the `openstack` commands that undo the offboarding.
+
+    They undo only what this run changes, so a user who was already disabled stays disabled.
+    """
     commands = [access.undo for access in deletions(before) if access.undo]
 
     account = before.account

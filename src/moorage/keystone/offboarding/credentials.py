@@ -16,7 +16,10 @@ from .reader import Reader, recording
 
 
 def read_credentials(reader: Reader, account: Account, project_api: Api) -> list[Access]:
-    """`project_api` lists OAuth1 tokens, which Keystone's policy denies to system scope."""
+    """List the user's application credentials, EC2 credentials, OAuth1 tokens and trusts.
+
+    `project_api` lists OAuth1 tokens, which Keystone's policy denies to system scope.
+    """
     received = list(_trusts(reader, account, Kind.RECEIVED_TRUST))
     return [
         *_application_credentials(reader, account),
@@ -46,7 +49,11 @@ def _application_credentials(reader: Reader, account: Account) -> Iterator[Acces
 
 
 def _list_ec2(reader: Reader, owner: Account) -> list[JsonObject]:
-    """OS-EC2 refuses a caller to whom /credentials returns an empty list, but it needs a user who exists."""
+    """List a user's EC2 credentials.
+
+    OS-EC2 is preferred, because it refuses a caller to whom /credentials would just return an empty list. It needs a
+    user who exists, so /credentials is used for a missing one.
+    """
     what = f"EC2 credentials of {owner.label}"
     if owner.source is Source.MISSING:
         reader.expect_system_scope(what)

@@ -46,7 +46,9 @@ def has_changes(inventory: Inventory) -> bool:
 
 
 def disabling_patch(account: Account) -> JsonObject:
-    """Keystone issues tokens to a disabled federated user, and older releases accept them.
+    """Build the patch that stops a user from logging in.
+
+    Keystone issues tokens to a disabled federated user, and older releases accept them.
 
     A multi-factor rule that requires a password stops that, because a disabled user's password is always refused.
     """

@@ -105,7 +105,10 @@ def _has_successor(reader: Reader, leaver: Account, role_ids: set[str], scopes: 
 
 
 def _candidates(reader: Reader, role_ids: set[str], scopes: tuple[str, ...]) -> Iterator[str]:
-    """The caller comes first, so that usually nothing is listed."""
+    """Yield the IDs of the users who may hold one of these roles on one of these scopes.
+
+    The caller comes first, so that usually nothing is listed.
+    """
     yield str(reader.api.access.user_id)
 
     for role_id in sorted(role_ids):

@@ -66,7 +66,10 @@ class Account:
 
     @property
     def can_log_in(self) -> bool:
-        """Keystone's federated login ignores `enabled`, but its password login does not."""
+        """Whether Keystone still lets the user log in.
+
+        Keystone's federated login ignores `enabled`, but its password login does not.
+        """
         return self.enabled or (self.source is Source.FEDERATED and not self.requires_password)
 
 

@@ -65,6 +65,9 @@ class Reader:
         return f"{kind} {name} ({id})" if name else f"{kind} {id}"
 
     def expect_system_scope(self, what: str) -> None:
-        """For lists that omit, without an error, what the caller may not see."""
+        """Record a gap unless the caller has a role on the system.
+
+        Use this for lists that omit, without an error, what the caller may not see.
+        """
         if not self.is_system_reader:
             self.gaps.append(Gap("filtered", what, "only a login with a role on the system sees them all"))

@@ -13,7 +13,10 @@ from .reader import Reader
 
 
 def read_roles(reader: Reader, account: Account) -> list[Access]:
-    """Keystone's list of effective assignments omits system roles, so each group is read by itself."""
+    """List the roles that the user holds directly or through a group.
+
+    Keystone's list of effective assignments omits system roles, so each group is read by itself.
+    """
     if reader.api.access.domain_scoped:
         reader.gaps.append(Gap("filtered", "roles outside the domain", "the credential is scoped to one domain"))
 

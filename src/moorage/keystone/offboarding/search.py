@@ -43,7 +43,10 @@ class Search:
         return self._traces.gaps
 
     def find(self, user: str) -> Account:
-        """Text that matches nobody is returned as the ID of a missing user without a name, who may still own grants."""
+        """Find the one account with this name or ID. Raise InputError if the text is empty, ambiguous or unknown.
+
+        Text that matches nobody is returned as the ID of a missing user without a name, who may still own grants.
+        """
         if not user.strip():
             raise InputError("USER", "is empty", "Give a user's name or ID")
 
@@ -106,7 +109,10 @@ class Search:
         return [item["id"] for item in self._users.items("domains", "/domains")]
 
     def _listed(self, name: str, domain_id: str) -> list[Account]:
-        """Keystone searches a directory only if the request names its domain."""
+        """List the accounts with this name in one domain.
+
+        Keystone searches a directory only if the request names its domain.
+        """
         users = self._users.items(f"users of domain {domain_id}", "/users", {"domain_id": domain_id, "name": name})
 
         # A directory's list repeats the federated users of other domains, under IDs that do not exist.
@@ -126,7 +132,10 @@ class Search:
                 yield candidate
 
     def _candidates(self, name: str, domain_ids: set[str]) -> Iterator[Account]:
-        """Without a record, the ID can be derived if the directory's ID attribute holds the name."""
+        """Yield the accounts that a deleted directory user of this name may have had.
+
+        Without a record, the ID can be derived if the directory's ID attribute holds the name.
+        """
         for record in self._records.values():
             if record.is_named(name) and record.domain_id in domain_ids:
                 yield record
@@ -139,7 +148,9 @@ class Search:
 
     @cached_property
     def _records(self) -> dict[str, Account]:
-        """Keystone records a directory user at their first login, and keeps the record after they are deleted.
+        """Keystone's own records of users, by ID.
+
+        Keystone records a directory user at their first login, and keeps the record after they are deleted.
 
         Only a system-scoped list without a domain shows these records, and its name filter never matches them.
         """

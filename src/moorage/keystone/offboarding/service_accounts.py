@@ -26,7 +26,10 @@ def is_bootstrap_account(account: Account) -> bool:
 
 
 def has_bootstrap_roles(account: Account, roles: list[Access]) -> bool:
-    """Bootstrap may use another name. People are given the same roles, so they prove nothing."""
+    """Whether this is a local user of the default domain with the admin roles that bootstrap grants.
+
+    The name is not checked, because bootstrap may use another. People are given the same roles, so they prove nothing.
+    """
     direct = [role.details for role in roles if role.kind is Kind.ROLE]
     scopes = {(role["scope"], role["scopeName"]) for role in direct if role["roleName"] == "admin"}
     return _is_default_local(account) and scopes >= _BOOTSTRAP_SCOPES

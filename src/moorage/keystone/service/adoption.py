@@ -71,7 +71,10 @@ def objection(state: KeystoneState, message: str) -> HeldChange:
 
 
 def _job(state: KeystoneState, instance: ServiceInstance) -> JsonObject:
-    """Keys are generated only after the check, so that users can supply the ones that belong to the database."""
+    """Build the Job that checks whether the database already holds another Keystone's data.
+
+    Keys are generated only after the check, so that users can supply the ones that belong to the database.
+    """
     keystone = state.keystone
     keys = f"{state.name}-credential-keys"
     password = f"{state.name}-bootstrap"

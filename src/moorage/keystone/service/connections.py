@@ -66,7 +66,10 @@ def _with_cache(keystone: Keystone, connection: Connection) -> Keystone:
 
 
 def database_tested(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
-    """Another server must also pass the check of its contents, which a forced trial does not skip."""
+    """Advance the trial of the declared database.
+
+    Another server must also pass the check of its contents, which a forced trial does not skip.
+    """
     progress = _progress(state, state.inputs.database_trial)
     if progress.accepts and state.is_moving and (step := adoption.move_step(state)):
         return step
@@ -84,7 +87,10 @@ def cache_tested(state: KeystoneState) -> Satisfied | Plan | Waiting:
 
 
 def migration_blocker(state: KeystoneState) -> Waiting | None:
-    """A migration needs a healthy cluster, and must not reach the server that the user is moving away from."""
+    """Return the reason why a database migration must wait, or None.
+
+    A migration needs a healthy cluster, and must not reach the server that the user is moving away from.
+    """
     problem = feature_problem(state, "DatabaseCluster")
     if problem is None and state.is_moving:
         return Waiting("WaitingForDatabase", "the upgrade waits for the move to the declared database", after=10)

@@ -24,7 +24,7 @@ def held_change(state: KeystoneState, reported: Sequence[Condition]) -> HeldChan
 
 
 def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[HeldChange]:
-    """Those that keep later rules from running come first."""
+    """Yield the Keystone's held changes, starting with those that keep later rules from running."""
     for error in invariants.errors(state.keystone):
         yield HeldChange("ConfigError", "", error.message, (error.path,))
 

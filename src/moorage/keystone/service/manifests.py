@@ -42,7 +42,10 @@ def disruption_budget(keystone: Keystone) -> JsonObject:
 
 
 def saml_deployment(keystone: Keystone, template: JsonObject) -> JsonObject:
-    """Never run two SAML pods at once, because each knows only its own sessions (ADR 0012)."""
+    """Build the SAML Deployment, which has one replica and the Recreate strategy.
+
+    Two SAML pods must never run at once, because each knows only its own sessions (ADR 0012).
+    """
     return workloads.deployment(keystone.instance, template, 1, {"type": "Recreate"}, component=federated_pods.SAML)
 
 

@@ -37,7 +37,10 @@ _REFRESH_LIMIT: Final = timedelta(hours=2)
 
 
 def password_push_feature(keystone: Keystone, admin: JsonObject | None, staged: JsonObject | None) -> Feature:
-    """Push only once there is a new password, because an empty one would replace the stored one."""
+    """Build the feature that pushes a rotated admin password to the secret store.
+
+    It pushes only once there is a new password, because an empty one would replace the stored one.
+    """
     name = keystone.metadata.name
     path = "spec.passwordRotation"
     if not _enabled(keystone) or not _is_synced(admin):

@@ -111,7 +111,10 @@ class KeystoneState:
         return controlled_by(obj, self.inputs.keystone.metadata.uid)
 
     def has_other_controller(self, secret: JsonObject) -> bool:
-        """A Secret that the user supplies has no controller, and is accepted."""
+        """Whether another object controls the Secret.
+
+        A Secret that the user supplies has no controller, and is accepted.
+        """
         return any(owner.get("controller") for owner in owners_of(secret)) and not self.owns(secret)
 
     def job_step(self, step: Step, job: JsonObject, reasons: JobReasons) -> Plan | Waiting | Stalled | None:

@@ -62,7 +62,10 @@ def write_probe(
 
 
 async def _try_write(identity: Identity) -> Result:
-    """A failed write counts only if a read then works. Other checks report an outage."""
+    """Test whether Keystone can write to its database.
+
+    A failed write counts only if a read then works. Other checks report an outage.
+    """
     try:
         async with asyncio.timeout(_TIMEOUT):
             if await _write_succeeds(identity):
@@ -75,7 +78,10 @@ async def _try_write(identity: Identity) -> Result:
 
 
 async def _write_succeeds(identity: Identity) -> bool:
-    """Keystone looks the role up first, so it must exist. Raises IdentityError if the request proves nothing."""
+    """Whether Keystone can run a database write, tested by revoking a role assignment that does not exist.
+
+    Keystone looks the role up first, so the role itself must exist. Raises IdentityError if the request proves nothing.
+    """
     role_id = next(iter(await identity.own_role_ids()), "")
 
     try:

@@ -48,7 +48,10 @@ def _forbidden_trusts(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _has_lost_its_origin(trust: JsonObject, trusts: Collection[JsonObject]) -> bool:
-    """Keystone refuses a redelegated trust once any trust above it is gone, but may still list it."""
+    """Whether a trust from which this one was redelegated is known to be gone.
+
+    Keystone refuses a redelegated trust once any trust above it is gone, but may still list it.
+    """
     while parent := trust.get("redelegated_trust_id"):
         if trusts.lacks(parent):
             return True
@@ -73,7 +76,10 @@ def _credentials(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _directory_administrators(snapshot: Snapshot) -> Iterator[Finding]:
-    """Federated users have IDs of the same form, and findings of their own."""
+    """Report directory users who hold the admin role directly.
+
+    Federated users have IDs of the same form, but are left out because they have findings of their own.
+    """
     federated_domains = {item.get("domain_id") for item in snapshot.providers.items.values()} - snapshot.configs.keys()
     for assignment in snapshot.assignments:
         user = assignment.get("user", {})
@@ -89,7 +95,10 @@ def _directory_administrators(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _missing_actors(snapshot: Snapshot) -> Iterator[Finding]:
-    """Keystone gives an empty name to a user or group that it cannot find."""
+    """Report the users and groups that have role assignments although Keystone cannot find them.
+
+    Keystone gives an empty name to a user or group that it cannot find.
+    """
     counts = Counter(
         f"{kind} {assignment[kind]['id']}"
         for assignment in snapshot.assignments

@@ -90,7 +90,10 @@ def _is_same(named: GroupRef, group: GroupRef) -> bool:
 
 
 def selects_users(entry: JsonObject) -> bool:
-    """A whitelist only filters a claim's values, and not_any_of admits everyone else."""
+    """Whether a remote entry limits its rule to certain users.
+
+    Only `any_one_of` can do that. A whitelist only filters a claim's values, and `not_any_of` admits everyone else.
+    """
     return _restricts(entry, "any_one_of") and not _SAME_FOR_ALL.fullmatch(entry["type"])
 
 

@@ -83,7 +83,10 @@ def _permanent(label: str, granted: Sequence[DirectRole]) -> Finding:
 
 
 def _credentials(roles: Sequence[DirectRole], credentials: Sequence[Credential]) -> Iterator[Finding]:
-    """An inherited role may reach any project, because the audit does not read the project tree."""
+    """Report the credentials through which a federated user can use direct roles without logging in.
+
+    An inherited role may reach any project, because the audit does not read the project tree.
+    """
     kinds = Counter(
         credential.kind
         for credential in credentials

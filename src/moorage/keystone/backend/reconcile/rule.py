@@ -38,7 +38,7 @@ def failed(failure: Failure) -> Failed | Stalled:
 
 
 def combine(outcomes: Iterable[Outcome]) -> Outcome:
-    """Prefer a failure. Otherwise return the first outcome, with the shortest retry delay."""
+    """Combine outcomes into one: the first failure, or else the first outcome with the shortest retry delay of all."""
     found = list(outcomes)
     failed = next((item for item in found if isinstance(item, Failed)), None)
     if failed is not None:

@@ -135,12 +135,12 @@ class BackendState(ABC):
     @property
     @abstractmethod
     def deleted_objects(self) -> str:
-        """Names what a deletion removes from Keystone."""
+        """The objects that a deletion removes from Keystone, for messages."""
 
     @property
     @abstractmethod
     def recovery_hint(self) -> str:
-        """Explains how to finish a deletion that is stuck."""
+        """Advice on how to finish a deletion that is stuck."""
 
     @abstractmethod
     def names_missing_object(self, assignment: Assignment) -> bool:

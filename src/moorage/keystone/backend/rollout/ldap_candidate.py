@@ -92,7 +92,10 @@ def candidate_of(
 def _trial_of(
     candidate: Candidate, mounted: MountedConfig, desired: Projection, now: datetime
 ) -> DirectoryTrial | None:
-    """A renewal of the domain changes only a comment, which `mounted` already has."""
+    """Return the trial for the desired files, or None for an ExternalKeystone, a fault or already mounted files.
+
+    A renewal of the domain needs no trial. It changes only a comment, which `mounted` already has.
+    """
     backend = candidate.backend
     if backend.spec.keystone_ref.is_external or isinstance(desired, Fault) or desired.stands_in(mounted.files):
         return None
@@ -101,7 +104,10 @@ def _trial_of(
 
 
 def mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:
-    """An ExternalKeystone's files have no CA bundle, so the declared one takes its place."""
+    """Build the probe target for the mounted configuration.
+
+    An ExternalKeystone's files have no CA bundle, so the declared one takes its place.
+    """
     declared = candidate.target
     ca = declared.ca if candidate.backend.spec.keystone_ref.is_external else mounted.ca
     target = target_of(mounted.ldap, mounted.extra, mounted.credentials, ca)

@@ -40,18 +40,27 @@ class LdapEdit:
     is_external: bool
 
     def by_probes(self, declared: Probed, served: ProbeResult | None) -> Comparison:
-        """`served` is None if the operator must not probe that address."""
+        """Compare the declared and the served settings by the operator's own probes.
+
+        `served` is None if the operator must not probe that address.
+        """
         cause = self._cause(declared)
         are_both_refused = cause.bind_refused and served is not None and served.bind_refused
         is_rotation = self._has_new_login and are_both_refused
         return Comparison(self._served_result(served, cause), self.declared_result(declared), cause, is_rotation)
 
     def needs_job(self, declared: Probed) -> bool:
-        """A Job would repeat a refused bind, and would never get to a silent standby."""
+        """Whether the edit should also be tested by a Job.
+
+        A Job would repeat a refused bind, and would never get to a silent standby.
+        """
         return not self._cause(declared).bind_refused and not self._adds_silent_server(declared.latest)
 
     def by_job(self, report: TrialReport | None, by_probes: Comparison) -> Comparison:
-        """Keystone's driver outranks the operator's probe, whose messages are more precise where both find a fault."""
+        """Compare the declared and the served settings by the Job's report, together with the result of the probes.
+
+        Keystone's driver outranks the operator's probe, whose messages are more precise where both find a fault.
+        """
         if report is None:
             cause = None if by_probes.declared is Result.PASSED else by_probes.cause
             return Comparison(Result.PENDING, Result.PENDING, cause)
@@ -73,7 +82,10 @@ class LdapEdit:
         return Comparison(Result.FAILED, Result.FAILED, cause, self._has_new_login and are_both_refused)
 
     def declared_result(self, declared: Probed) -> Result:
-        """A fault counts only if the edit can have caused it, so that it delays no other edit."""
+        """Judge the declared settings by their probe.
+
+        A fault counts only if the edit can have caused it, so that it delays no other edit.
+        """
         latest, rejection = declared
         if self._adds_silent_server(latest):
             return Result.FAILED
@@ -91,7 +103,10 @@ class LdapEdit:
         return Result.FAILED if latest.is_inconclusive and not is_outage else Result.UNTESTABLE
 
     def _served_result(self, served: ProbeResult | None, cause: ProbeResult) -> Result:
-        """The served settings fail only if they are at least as broken as the declared ones, whose fault is `cause`."""
+        """Judge the served settings by their probe.
+
+        They fail only if they are at least as broken as the declared ones, whose fault is `cause`.
+        """
         if self._adds_silent_server(cause):
             return Result.PASSED  # a silent server would also block the logins of other domains
         if served == PENDING:
@@ -118,7 +133,10 @@ class LdapEdit:
 
 
 def _is_unseen_by_job(fault: ProbeResult) -> bool:
-    """The Job sees neither undeclared groups, nor that the enabled users are the wrong ones."""
+    """Whether the probe found a fault that the Job cannot detect.
+
+    The Job sees neither undeclared groups, nor that the enabled users are the wrong ones.
+    """
     return fault.impact is Impact.NO_GROUPS and fault.reason != "ReferralsFollowed"
 
 

@@ -41,7 +41,10 @@ class _DirectoryCheck(Check):
 
 
 def max_age(ctx: ReconcileContext) -> float:
-    """A result of this age has expired at the next interval's reconcile."""
+    """Return the seconds for which a probe result stays valid.
+
+    This is less than the probe interval, so that the result has expired at the next interval's reconcile.
+    """
     return ctx.probes.interval * 5 / 6
 
 
@@ -103,7 +106,10 @@ async def _run(ctx: ReconcileContext, name: str, target: Target, list_warning: s
 
 
 def _known_list_warning(last: Check | None, target: Target) -> str | None:
-    """A list costs more for more users, so it is tried only once for the same settings."""
+    """Return the last check's warning about listing users if the settings are unchanged, or else None.
+
+    A list costs more for more users, so it is tried only once for the same settings.
+    """
     return last.probed.list_warning if isinstance(last, _DirectoryCheck) and last.settings == target else None
 
 

@@ -24,7 +24,10 @@ _DEFAULT_GRACE_PERIOD: Final = 30
 
 
 async def old_pods_remain(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bool:
-    """Pods are not cached, so they are listed only during the grace period after a rollout."""
+    """Whether any terminating Keystone pod still runs with an earlier configuration.
+
+    Pods are not cached, so they are listed only during the grace period after a rollout.
+    """
     namespace = backend.metadata.namespace
     keystone = backend.spec.keystone_ref.name
     for name in (keystone, keystone + SAML_SUFFIX):
@@ -51,7 +54,10 @@ def _rolled_out_recently(deployment: JsonObject, now: datetime) -> bool:
 
 
 def _is_draining(pod: JsonObject, now: datetime) -> bool:
-    """The deletion timestamp is the end of the grace period. A pod that is stuck on a lost node does not count."""
+    """Whether a pod that belongs to no Job is terminating, but still runs within its grace period.
+
+    The deletion timestamp is the end of the grace period. A pod that is stuck on a lost node does not count.
+    """
     deadline = cron.moment(pod["metadata"].get("deletionTimestamp"))
     running = status_of(pod).get("phase") == "Running"
     return deadline is not None and deadline > now and running and not job_name(pod)

@@ -92,7 +92,10 @@ def _federated(ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: 
 def _settings(
     accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend
 ) -> Iterator[KeystoneIdentityBackend]:
-    """Rules that were written for other claims could lock users out or let others in, so they wait too."""
+    """Yield the settings to fall back on, starting with those that keep the most of the declared rules.
+
+    Rules that were written for other claims could lock users out or let others in, so they are held back too.
+    """
     accepted = without_removed_clients(accepted, declared)
     accepted = with_shorter_sessions(accepted, declared)
 

@@ -39,7 +39,10 @@ class Evidence(NamedTuple):
 def changes_to_test(
     served: Mapping[Role, Endpoint], declared: Mapping[Role, Endpoint], *, has_typed_endpoints: bool
 ) -> list[Change]:
-    """Unless the spec lists the endpoints, discovery has supplied or confirmed each address."""
+    """List the changed provider endpoints that must be tested before rollout.
+
+    Unless the spec lists the endpoints, discovery has supplied or confirmed each address.
+    """
     # Another provider may publish no discovery document, so its issuer is not tested.
     is_same_provider = _token_url(served) == _token_url(declared)
 

@@ -52,7 +52,10 @@ def _is_ours(secret: JsonObject | None) -> bool:
 
 
 def with_record(secret: JsonObject, live: JsonObject | None, specs: dict[str, Spec]) -> JsonObject:
-    """From its first released file on, a Secret has no owner, so that it outlives the ExternalKeystone."""
+    """Record the specs of released backends in an annotation of the Secret.
+
+    From its first released file on, a Secret has no owner, so that it outlives the ExternalKeystone.
+    """
     if not specs and (live is None or owners_of(live) or not _is_ours(live)):
         return secret
 

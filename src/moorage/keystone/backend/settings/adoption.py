@@ -11,7 +11,9 @@ def may_adopt(backend: KeystoneIdentityBackend) -> bool:
 
 
 def reclaims(backend: KeystoneIdentityBackend, uid: str) -> bool:
-    """The annotation names one previous owner, so a copy of it takes nothing from the next one.
+    """Whether the backend's reclaim annotation names `uid`.
+
+    The annotation names one previous owner, so a copy of it takes nothing from the next one.
 
     Dashes are ignored, because a created domain's ID is its backend's UID without them.
     """

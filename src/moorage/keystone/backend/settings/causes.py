@@ -66,7 +66,10 @@ def stored_hold(backend: KeystoneIdentityBackend, cause: str) -> HeldChange | No
 
 
 def with_objection(held: HeldChange | None, further: HeldChange | None) -> HeldChange | None:
-    """A test that still runs is no objection, so it shows only if there is none."""
+    """Combine two holds into one.
+
+    A test that is still running is not an objection, so its hold is returned only if there is no objection.
+    """
     objections = (item for item in (held, further) if item and item.cause not in PENDING)
     return combined(objections) or held or further
 

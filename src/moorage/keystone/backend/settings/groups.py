@@ -17,7 +17,10 @@ _IDS_SIZE: Final = 100
 
 
 def check_record_size(spec: Spec) -> Iterator[FieldError]:
-    """A backend whose status cannot be stored could grant nothing."""
+    """Refuse `spec.groups` if the backend would be too large to store with its status record.
+
+    A backend whose status cannot be stored could grant nothing.
+    """
     size = 0
     for group in spec.groups or ():
         size += _COPIES * len(group.model_dump_json(by_alias=True, exclude_none=True))

@@ -100,7 +100,10 @@ def marked_description(text: str | None, backend: KeystoneIdentityBackend, origi
 
 
 def unmarked_description(provider: IdentityProvider) -> str | None:
-    """Keystone distinguishes an empty description from none."""
+    """Return the provider's description without the ownership marker, or None if it had no description.
+
+    Keystone distinguishes an empty description from none.
+    """
     found = _DESCRIPTION.fullmatch(provider.description)
     if provider.description_is_null or (found and not found["separator"]):
         return None

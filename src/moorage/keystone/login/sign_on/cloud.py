@@ -78,7 +78,7 @@ class AccountReader:
         return Account(state, id, access, tuple(self._ignored_groups), tuple(self._faults), former)
 
     def _meets_multi_factor_rules(self, user: JsonObject) -> bool:
-        """The login's only authentication method is its protocol."""
+        # The login's only authentication method is its protocol.
         rules = multi_factor.rules_in_effect(user)
         return not rules or (self.protocol,) in rules
 
@@ -99,7 +99,10 @@ class AccountReader:
         return await self._get("user", self.mapped.user["id"])
 
     async def _shadow_user(self, domain: Domain) -> JsonObject | None:
-        """Keystone stores the unique ID percent-encoded."""
+        """Find the user that Keystone stored for this federated identity, or return None.
+
+        Keystone stores the unique ID percent-encoded.
+        """
         unique_id = quote(self.mapped.user.get("id") or self.mapped.user["name"])
         query = {"domain_id": domain.id, "idp_id": self.provider, "protocol_id": self.protocol, "unique_id": unique_id}
         return await self._first_user(query)
@@ -180,7 +183,10 @@ class AccountReader:
         return found
 
     async def _project_assignments(self, entry: JsonObject) -> list[Assignment]:
-        """The login creates a project that is missing, so until then its description serves as its ID."""
+        """Return the assignments that a mapped project grants, and record a missing domain or role as a fault.
+
+        The login creates a project that is missing, so until then its description serves as its ID.
+        """
         domain = await self._domain(entry.get("domain"))
         if domain is None:
             self._faults.append(f'the domain of the project "{entry["name"]}" does not exist')

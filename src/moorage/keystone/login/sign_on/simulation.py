@@ -19,7 +19,7 @@ _REMOTE_USER: Final = "REMOTE_USER"
 
 
 def try_login(spec: Spec, mapping: MappingRules | None, claims: Mapping[str, Any], search: Search) -> Simulation:
-    """Without Keystone's mapping, use the backend's rules."""
+    """Simulate a login with these claims, using Keystone's mapping or else the backend's rules."""
     simulation = try_backend(spec, {name: value for name, value in claims.items() if name != _REMOTE_USER}, search)
     failure = simulation.mapped.failure
     if mapping is None or (failure and failure.kind == "OtherProvider"):

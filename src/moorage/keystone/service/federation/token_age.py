@@ -43,7 +43,7 @@ end
 
 
 def _limited(parts: Iterable[SidecarPart]) -> SidecarPart | None:
-    """At most one backend accepts bearer tokens."""
+    """Return the part that limits the age of tokens, or None. At most one backend accepts bearer tokens."""
     return next((part for part in parts if part.max_token_age is not None), None)
 
 

@@ -41,7 +41,10 @@ def key_backup_feature(keystone: Keystone, live: Live) -> Feature:
 
 
 def _path(keystone: Keystone, keys: str, live: Live) -> str:
-    """A backup that was set up without the UID keeps its path for as long as it has the same Secret."""
+    """Return the path in the secret store to which a key repository is backed up.
+
+    A backup that was set up without the UID keeps its path for as long as it has the same Secret.
+    """
     name = f"{keystone.metadata.name}-{keys}"
     plain = f"openstack/keystone/{keystone.key}/{keys}"
     secret = live.get((SECRET.kind, name))
@@ -63,7 +66,10 @@ def _push(keystone: Keystone, store: SecretStoreRef, keys: str, path: str, live:
 
 
 async def protect_backups(ctx: ReconcileContext, keystone: JsonObject) -> None:
-    """A previous operator's PushSecrets erase the backups when they are deleted."""
+    """Set `deletionPolicy: None` on the PushSecrets that back up the keys.
+
+    Otherwise, the PushSecrets of a previous operator would erase the backups when they are deleted.
+    """
     for keys in _REPOSITORIES:
         name = f"{keystone['metadata']['name']}-{keys}-backup"
         await set_policy(ctx.client, keystone, PUSH_SECRET, name, {"deletionPolicy": "None"})

@@ -151,7 +151,10 @@ def _without_job(state: KeystoneState, found: _Repository) -> Plan | None:
 
 
 def _usable(state: KeystoneState, found: _Repository) -> Plan | Stalled | None:
-    """Never replace an invalid repository: it may contain the only keys for the stored data."""
+    """Generate a missing key repository, or stall if it is invalid or belongs to another object.
+
+    An invalid repository is never replaced, because it may contain the only keys for the stored data.
+    """
     if found.live is None:
         return Plan(found.step, (GenerateKeys(found.secret), *_lost(state, found)))
     if why := problem(keys_of(found.live)):

@@ -63,7 +63,10 @@ def contracted(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
 
 
 def _migrate(state: KeystoneState, job: JsonObject, reasons: JobReasons) -> Satisfied | Plan | Waiting | Stalled:
-    """Only the start of a migration waits for the database."""
+    """Advance a migration Job.
+
+    Only the start of a migration waits for the database.
+    """
     step = state.job_step("Database", job, reasons)
     if isinstance(step, Plan):
         return connections.migration_blocker(state) or step

@@ -114,7 +114,10 @@ def json_object(content: bytes) -> JsonObject:
 def _clients(
     oidc: Oidc, document: JsonObject, credential: JsonObject, base: str, deployed_by: str | None
 ) -> dict[Role, Client]:
-    """Introspection has its own directives, and uses Basic authentication whatever the provider lists."""
+    """Build the client settings for the token endpoint and the introspection endpoint.
+
+    Introspection has its own directives, and uses Basic authentication whatever the provider lists.
+    """
     client_id = text_at(credential, "client_id")
     secret = text_at(credential, "client_secret")
     public = base_of(base)
@@ -127,7 +130,10 @@ def _clients(
 
 
 def _method(document: JsonObject) -> str:
-    """mod_auth_openidc prefers Basic authentication, and otherwise takes the first listed method that it supports."""
+    """Return the method with which mod_auth_openidc would authenticate at the token endpoint, or "".
+
+    The module prefers Basic authentication, and otherwise takes the first listed method that it supports.
+    """
     listed = document.get("token_endpoint_auth_methods_supported")
     if not isinstance(listed, list) or BASIC in listed:
         return BASIC

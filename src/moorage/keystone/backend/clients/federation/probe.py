@@ -105,7 +105,10 @@ async def _token(http: Sessions, endpoint: Endpoint, client: Client, controls: C
 
 
 async def _post(http: Sessions, endpoint: Endpoint, client: Client, form: dict[str, str]) -> Reply:
-    """Like mod_auth_openidc, percent-encode both parts of Basic credentials, which some providers never decode."""
+    """POST a form to the endpoint with the client's credentials.
+
+    Like mod_auth_openidc, this percent-encodes both parts of Basic credentials, which some providers never decode.
+    """
     headers = {}
     if client.method == POST:
         form = form | {"client_id": client.id, "client_secret": client.secret}
@@ -126,7 +129,10 @@ def not_possible(endpoint: Endpoint, why: str) -> Check:
 
 
 def _unexpected(endpoint: Endpoint, reply: Reply, expected: str) -> Check:
-    """Apache follows a redirect. The operator does not, so it cannot tell."""
+    """Log an unexpected response, and classify it as unclear or unreachable.
+
+    A redirect is unclear, because Apache follows it and the operator does not.
+    """
     _log.warning("unexpected response", url=endpoint.url, status=reply.status, expected=expected)
 
     is_provoked = reply.status == 500 and endpoint.client is not None  # only the probe sends an invalid code or token
@@ -149,7 +155,7 @@ def _rejected(endpoint: Endpoint, client: Client) -> Check:
 
 
 def _unreachable(endpoint: Endpoint) -> Check:
-    """Every cause has the same message, so that it reveals nothing about the address."""
+    # Every cause has the same message, so that it reveals nothing about the address.
     return _check(endpoint, Result.UNREACHABLE, "ProviderUnreachable", f"gives no usable response{HINT}")
 
 

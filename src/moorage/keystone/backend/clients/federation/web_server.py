@@ -42,7 +42,10 @@ async def fault(
 async def _redirect_fault(
     http: Servers, keystone: ExternalKeystone, tls: ssl.SSLContext | None, desired: DesiredObjects, document: Document
 ) -> str:
-    """Both Apache modules redirect to a path of their own first. No request is sent to the provider."""
+    """Follow the redirects of a browser login, and explain why they do not lead to the provider, or return "".
+
+    Both Apache modules redirect to a path of their own first. No request is sent to the provider.
+    """
     public = base_of(keystone.public_base)
     base = public.url if public else keystone.public_base
     start = url = base + websso_path(desired.provider, desired.protocol)
@@ -70,7 +73,10 @@ def _is_providers(url: str, document: Document) -> bool:
 
 
 async def _method_fault(http: Servers, keystone: ExternalKeystone, tls: ssl.SSLContext | None, protocol: str) -> str:
-    """Keystone lists its methods when it refuses an unknown one. A response without the list proves nothing."""
+    """Return a message if Keystone's `[auth] methods` lacks the protocol, or else "".
+
+    Keystone lists its methods when it refuses an unknown one. A response without the list proves nothing.
+    """
     body = wire.dumps({"auth": {"identity": {"methods": [_NO_METHOD], _NO_METHOD: {}}}})
     call = Call("POST", "/auth/tokens", body=body, read_only=True)
     response = await http.server(keystone.api_url, tls).send(call, _TIMEOUT)

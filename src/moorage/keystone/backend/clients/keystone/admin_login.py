@@ -15,7 +15,10 @@ from moorage.openstack.identity.client import Login, Tokens
 
 
 def shared_login(tokens: Tokens, login: Login, record: AdminLogin) -> Login:
-    """A recorded rejection is restored in `tokens`, which a restart empties."""
+    """Return the login that controllers share, at the recorded revision and without retries after a rejection.
+
+    A recorded rejection is restored in `tokens`, because a restart empties them.
+    """
     login = replace(login, since=record.revision, retry_rejected=False)
     if record.rejected:
         tokens.restore_rejection(login)

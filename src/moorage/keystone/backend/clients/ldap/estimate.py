@@ -110,7 +110,10 @@ class _Directory(SampledDirectory):
     def _entries(
         self, base: str, scope: str, query: str, attributes: list[str], limit: int, seconds: int = 0
     ) -> list[dict[str, Any]]:
-        """Samba ignores a search's size limit, but not its page size."""
+        """Search the directory and return at most `limit` entries.
+
+        For Active Directory the limit is sent as a page size, because Samba ignores a search's size limit.
+        """
         connection = self._connection
         size = {"paged_size" if self._product is Product.ACTIVE_DIRECTORY else "size_limit": limit}
         aliases = DEREFERENCE.get(self.options["alias_dereferencing"], DEREF_NEVER)

@@ -60,7 +60,7 @@ def _cut_off(connection: Connection, base: str, query: str, page_size: int, scop
 
 
 def limit_advice(kind: str, limit: int) -> str:
-    """`kind` is users or groups."""
+    """Explain that the server's size limit cuts a list short, and how to fix that. `kind` is "users" or "groups"."""
     return (
         f"the server's size limit ends a list after {limit} {kind}, so `openstack {kind.removesuffix('s')} list` fails,"
         " although logins work. Raise the bind account's size limit (in OpenLDAP: olcLimits with size=unlimited),"

@@ -92,7 +92,10 @@ def probe_anonymously(url: str, *, start_tls: bool) -> ProbeResult:
 
 
 def _combined(tried: list[ProbeResult], standbys: list[ProbeResult]) -> ProbeResult:
-    """The last address that was tried decides, and the message also reports the others."""
+    """Combine the probe results of several addresses into one.
+
+    The last address that was tried decides, and the message also reports the others.
+    """
     found = tried[-1]
     if found.is_not_connected:
         # Keystone may reach an address that the operator cannot.

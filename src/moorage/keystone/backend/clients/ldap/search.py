@@ -58,7 +58,10 @@ def search(connection: Connection, target: Target, url: str) -> ProbeResult:
 
 
 def _list_warning(connection: Connection, target: Target) -> str:
-    """A list that is too slow says nothing about logins."""
+    """Return a warning if the server's size limit cuts the list of users short, or else "".
+
+    Errors are ignored, because a list that is too slow says nothing about logins.
+    """
     with suppress(LDAPException, OSError):
         if read_root_entry(connection).product is Product.ACTIVE_DIRECTORY:
             return ""
@@ -105,7 +108,10 @@ def _first_user(connection: Connection, target: Target) -> dict[str, Any]:
 
 
 def ids_of(entry: dict[str, Any], id_attribute: str) -> tuple[str, ...]:
-    """Like Keystone, take the ID from the DN if the attribute has several values."""
+    """Return the ID of an entry, or an empty tuple if it has none.
+
+    Like Keystone, this takes the ID from the DN if the attribute has several values.
+    """
     values = entry["raw_attributes"].get(id_attribute) or ()
     if len(values) > 1:
         return (entry["dn"].partition("=")[2].partition(",")[0],)

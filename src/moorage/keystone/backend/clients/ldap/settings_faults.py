@@ -68,7 +68,10 @@ class _Directory(NamedTuple):
     target: Target
 
     def search(self, tree: Tree, condition: str, *, limit: int = 1, page_size: int = 0) -> _Response:
-        """References follow the last entry, so only a search without a limit is sure to return them."""
+        """Search a tree for entries that meet `condition`, and summarize the response.
+
+        References follow the last entry, so only a search without a limit is sure to return them.
+        """
         scope = SUBTREE if self.target.subtree else LEVEL
         query = f"(&{tree.query}{condition})"
         self.connection.search(
@@ -105,7 +108,10 @@ def _members(directory: _Directory, groups: Tree, of_user: _Response) -> Iterato
 
 
 def _nesting(directory: _Directory, groups: Tree, member: str, direct: _Response) -> Iterator[SettingsFault]:
-    """Some servers refuse a matching rule that they lack, and others let it match nothing."""
+    """Report a fault if the server cannot search for nested groups as Active Directory does.
+
+    Some servers refuse a matching rule that they lack, and others let it match nothing.
+    """
     nested = directory.search(groups, f"({directory.target.member_attribute}:{_IN_CHAIN}:={member})")
     if (direct.succeeded and not nested.succeeded) or (direct.has_entries and not nested.has_entries):
         message = (
@@ -116,7 +122,10 @@ def _nesting(directory: _Directory, groups: Tree, member: str, direct: _Response
 
 
 def _referrals(kinds: list[str]) -> Iterator[SettingsFault]:
-    """Unless it is told otherwise, Keystone's LDAP library follows references, and binds anonymously there."""
+    """Report a fault if the searches for any of `kinds` return referrals.
+
+    Unless it is told otherwise, Keystone's LDAP library follows references, and binds anonymously there.
+    """
     if kinds:
         message = (
             f"searches for {' and '.join(kinds)} also return referrals, which Keystone follows by default and which"
@@ -126,7 +135,10 @@ def _referrals(kinds: list[str]) -> Iterator[SettingsFault]:
 
 
 def _disabled_flag(directory: _Directory, root: RootEntry) -> Iterator[SettingsFault]:
-    """This only warns, because logins work and such settings are common."""
+    """Report settings that ignore the attribute with which the directory disables users.
+
+    This only warns, because logins work and such settings are common.
+    """
     target = directory.target
     flag = DISABLED_FLAGS.get(root.product) or _flag_in_use(directory)
     if flag is None or target.respects(flag.attribute):
@@ -141,7 +153,10 @@ def _disabled_flag(directory: _Directory, root: RootEntry) -> Iterator[SettingsF
 
 
 def _flag_in_use(directory: _Directory) -> DisabledFlag | None:
-    """A proxy hides the product, but not its attributes."""
+    """Detect the directory's flag for disabled users from the attributes that its users have.
+
+    A proxy hides the product, but not its attributes.
+    """
     users = directory.target.users
     if not directory.search(users, f"(|({ACCOUNT_CONTROL.attribute}=*)({ACCOUNT_LOCK.attribute}=*))").has_entries:
         return None

@@ -36,7 +36,7 @@ class DirectoryTls(Tls):  # type: ignore[misc]
 
 @lru_cache(maxsize=64)
 def _context(authorities: str | None, *, verify: bool, is_address: bool) -> ssl.SSLContext:
-    """Cached, because loading the CAs can cost more than the rest of a probe."""
+    """Build the TLS context for a probe. It is cached, because loading the CAs can cost more than the probe itself."""
     context = client_context(cadata=authorities)
     # Where Keystone's LDAP library is built with OpenSSL, it needs the root CA. A laxer probe could lock users out.
     context.verify_flags &= ~ssl.VERIFY_X509_PARTIAL_CHAIN
@@ -46,7 +46,10 @@ def _context(authorities: str | None, *, verify: bool, is_address: bool) -> ssl.
 
 
 def _names_address(certificate: Any, address: str) -> bool:
-    """Unlike OpenSSL's check, Keystone's LDAP library also accepts an address as the common name."""
+    """Whether the certificate is issued for this IP address.
+
+    Unlike OpenSSL's check, Keystone's LDAP library also accepts an address as the common name.
+    """
     names = [(kind, name) for kind, name in certificate.get("subjectAltName", ()) if kind in ("DNS", "IP Address")]
     if not names:
         return any(("commonName", address) in attributes for attributes in certificate["subject"])

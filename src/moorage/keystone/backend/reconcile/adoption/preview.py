@@ -35,7 +35,10 @@ def deletion_effects(obj: JsonObject) -> Iterator[str]:
 
 
 def declared_deletion_effects(manifest: JsonObject) -> list[str]:
-    """Without a status, only the domain's fate is known."""
+    """Describe what deleting a backend would do, from its manifest alone.
+
+    Without a status, only the effect on the domain is known.
+    """
     try:
         return [_domain(KIND.parse(manifest))]
     except ValidationError:

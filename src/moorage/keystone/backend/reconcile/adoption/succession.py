@@ -38,7 +38,10 @@ class Claim(Enum):
 
 
 def with_lineage(state: State, cloud: ExternalKeystone | None) -> State:
-    """Keystone stores these digests, so a change of their inputs would orphan every retained domain."""
+    """Add the lineage, the digests by which a recreated backend recognizes its predecessor's domain.
+
+    Keystone stores these digests, so a change of their inputs would orphan every retained domain.
+    """
     if state.adopts:
         return state
 

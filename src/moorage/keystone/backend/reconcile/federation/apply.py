@@ -69,7 +69,10 @@ async def perform(state: FederationState, identity: Identity, plan: ObjectPlan) 
 async def _provider(
     state: FederationState, identity: Identity, plan: CreateProvider | UpdateProvider | DisableProvider | EnableProvider
 ) -> FederationState:
-    """On a conflict, record who has the remote ID, or the provider that was created concurrently."""
+    """Create or change an identity provider, and return the state with the result.
+
+    On a conflict, record which provider has the remote ID, or the provider that was created concurrently.
+    """
     id = plan.provider.id if isinstance(plan, CreateProvider) else plan.id
     try:
         result = await _write_provider(identity, plan)

@@ -20,7 +20,10 @@ from .state import FederationState
 
 
 def mapping_changes(state: FederationState) -> Iterator[Edit]:
-    """A move to a deployed Keystone renames every claim, so only user IDs can be compared there."""
+    """Yield the edit that adopting the existing mapping would cause, if the declared rules have another effect.
+
+    A move to a deployed Keystone renames every claim, so only user IDs can be compared there.
+    """
     desired = state.desired_objects
     current = state.objects.original if state.objects else None
     if current is None:
@@ -35,7 +38,10 @@ def mapping_changes(state: FederationState) -> Iterator[Edit]:
 
 
 def _summary(rules: Iterable[JsonObject]) -> str:
-    """The digest ties a force-rollout annotation to these rules."""
+    """Summarize mapping rules by their digest and the sources of their user IDs.
+
+    The digest ties a force-rollout annotation to these rules.
+    """
     sources = ", ".join(dict.fromkeys(filter(None, map(id_source, rules)))) or "REMOTE_USER"
     return f"(revision {json_digest(list(rules))[:8]}, user IDs of {sources})"
 
@@ -93,5 +99,8 @@ def _attribute_changes(spec: Spec, attribute: str) -> Iterator[Edit]:
 
 
 def _described(item: Assignment) -> str:
-    """The revision that forces an adoption depends on this text."""
+    """Describe a role assignment.
+
+    The revision that forces an adoption depends on this text.
+    """
     return str(item) if item.is_extra else f"role {item.role} for {item.group} on {item.project or 'the domain'}"

@@ -30,7 +30,10 @@ _SCHEMA_POLL: Final = 120.0
 
 
 def rules_are_declared(state: FederationState) -> RuleResult:
-    """Keystone rejects a mapping without rules, and a protocol needs a mapping."""
+    """Stall if the backend has no mapping rules to apply.
+
+    Keystone rejects a mapping without rules, and a protocol needs a mapping.
+    """
     if state.desired_objects.rules:
         return None
     is_disabled = state.objects and state.objects.providers and not state.deployed_by
@@ -65,14 +68,20 @@ def mapping_intents_are_recorded(state: FederationState) -> RuleResult:
 
 
 def provider_was_created(state: FederationState) -> RuleResult:
-    """The identity provider must exist first, because its description proves who owns the mapping."""
+    """Wait until the identity provider exists.
+
+    It must exist before the mapping, because its description proves who owns the mapping.
+    """
     if (pair := desired_and_observed(state)) is None or pair[0].provider in pair[1].providers:
         return None
     return Waiting("ApplyingMappings", f"identity provider {pair[0].provider} does not exist yet", keep=True)
 
 
 def schema_hold_is_recorded(state: FederationState) -> RuleResult:
-    """New rules can make hand-made roles look mapped, so a hold that is not stored first could be lost."""
+    """Wait until the status records that the switch of the schema version is held.
+
+    New rules can make hand-made roles look mapped, so a hold that is not stored first could be lost.
+    """
     is_held = state.objects is not None and isinstance(state.objects.schema_obstacle, HeldChange)
     if not is_held or stored_hold(state.served, REMOVES_ASSIGNMENTS):
         return None

@@ -87,7 +87,10 @@ def objects_step_worked(state: FederationState) -> RuleResult:
 
 
 def remote_id_is_free(state: FederationState) -> RuleResult:
-    """Keystone requires remote IDs to be unique across identity providers."""
+    """Wait while another identity provider has the remote ID.
+
+    Keystone requires remote IDs to be unique across identity providers.
+    """
     if (pair := desired_and_observed(state)) is None or not pair[1].taken_by:
         return None
     message = (
@@ -183,7 +186,10 @@ def unused_mapping_is_deleted(state: FederationState) -> RuleResult:
 
 
 def adopted_provider_is_enabled(state: FederationState) -> RuleResult:
-    """Someone may have disabled it in an emergency, so it is only reported."""
+    """Wait while an adopted identity provider is disabled.
+
+    Someone may have disabled it in an emergency, so it is only reported and never enabled.
+    """
     adopted = adoption_of(state.served)
     if adopted is None or state.objects is None or is_enabled(state):
         return None
@@ -221,7 +227,10 @@ def earlier_providers_are_disabled(state: FederationState) -> RuleResult:
 
 
 def protocol_exists(state: FederationState) -> RuleResult:
-    """The protocol has its own remote ID attribute, so it does not depend on keystone.conf."""
+    """Create or update the protocol once the configuration is projected.
+
+    The protocol has its own remote ID attribute, so it does not depend on keystone.conf.
+    """
     if (pair := desired_and_observed(state)) is None or not is_projected(state):
         return None
     desired, objects = pair

@@ -24,7 +24,10 @@ from .state import FederationState
 
 
 def with_mapped_groups(state: FederationState) -> FederationState:
-    """The new group is not created, and the old one keeps only the moved roles. Other edits go ahead."""
+    """Hold back a move of roles to a new group while the mapping rules name only the old group.
+
+    The new group is not created, and the old one keeps only the moved roles. Other edits go ahead.
+    """
     replaced = _replaced_groups(state)
     if not replaced or state.served.spec.groups != state.declared.spec.groups:
         return state
@@ -44,7 +47,10 @@ def with_mapped_groups(state: FederationState) -> FederationState:
 
 
 def held_groups(state: FederationState) -> HeldChange | None:
-    """A group that a declared rule names is no typo. It only waits until that rule is in effect."""
+    """Return the hold for roles that move to a group that no mapping rule names, or None.
+
+    A group that a declared rule names is no typo. It only waits until that rule is in effect.
+    """
     named = set(_mapped_names(state.declared))
     typos = [f"{old.name!r} to {name!r}" for name, old in _replaced_groups(state).items() if name not in named]
     if not typos:

@@ -63,7 +63,10 @@ def _mapping_failure(state: FederationState) -> Iterator[Check]:
 
 
 def _is_enabled(state: FederationState) -> bool | None:
-    """During a rename, the previous provider counts too. None means that it is not known."""
+    """Whether the identity provider is enabled, or None if that is not known.
+
+    During a rename, the previous provider counts too.
+    """
     if state.objects is not None and state.deployed_by:
         return is_enabled(state)
     if state.objects is not None:

@@ -165,7 +165,10 @@ async def _groups(state: FederationState, desired: DesiredObjects, identity: Ide
 
 
 async def _in_other_case(state: FederationState, identity: Identity, name: str, found: Mapping[str, str]) -> str:
-    """Only Keystone knows whether its database takes another spelling for the same group."""
+    """Return the ID of the group whose name differs from `name` only in letter case and that counts as the same, or "".
+
+    Only Keystone knows whether its database takes another spelling for the same group.
+    """
     same = [id for other, id in found.items() if other.lower() == name.lower()]
     for record in applied_of(state.served).groups:
         if record.name == name and record.id and record.id in same:

@@ -21,7 +21,10 @@ from .state import FederationState
 async def look_up(
     ctx: ReconcileContext, state: FederationState, identity: Identity, references: Iterable[Reference]
 ) -> dict[Reference, Result]:
-    """An object passes if it exists, or if this backend creates it."""
+    """Look up the objects that mapping rules refer to, and return a result for each.
+
+    An object passes if it exists, or if this backend creates it.
+    """
     domains_first = sorted(references, key=lambda item: item.kind != "domain")
     roles = [item.name for item in domains_first if item.kind == "role"]
     attempts = lookup_attempts(ctx, state, "GroupLookup")
@@ -88,7 +91,7 @@ class _Finder:
         return self.domain_ids[domain]
 
     async def _has_role(self, name: str) -> bool:
-        """A rule may also name a role of the user's domain."""
+        """Whether the role exists, either globally or in a domain. A rule may also name a role of the user's domain."""
         if self.global_roles is None:
             self.global_roles = await self.identity.access.roles(self.needed_roles)
         if name in self.global_roles:

@@ -13,7 +13,10 @@ from moorage.openstack.identity.federation import IdentityProvider
 async def project_roles_of_users(
     identity: Identity, provider: IdentityProvider, rules: Sequence[JsonObject]
 ) -> list[DirectRole]:
-    """Raises IdentityError if any list cannot be read in full."""
+    """List the project roles that a provider's users hold directly.
+
+    Raises IdentityError if any list cannot be read in full.
+    """
 
     async def by_id(collection: str) -> dict[str, JsonObject]:
         return {item["id"]: item for item in await identity.pages(f"/{collection}", collection, {})}

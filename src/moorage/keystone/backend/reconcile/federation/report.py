@@ -96,19 +96,25 @@ def report(state: FederationState, outcome: Outcome) -> Report:
 
 
 def _awaits_removals(state: FederationState) -> bool:
-    """During a hold, the record shows which removals are in effect, so it waits until Keystone has them."""
+    """Whether the accepted settings must not be recorded yet, because Keystone may lack their removals.
+
+    During a hold, the record shows which removals are in effect, so it waits until Keystone has them.
+    """
     is_unwritten = state.objects is None or state.failure is not None or bool(state.deployment_fault)
     return is_unwritten and state.holds_spec and state.served.status.accepted is not None
 
 
 def _has_users(state: FederationState) -> bool:
-    """Once users could log in, mapping rules and roles take effect at once."""
+    """Whether users may already have logged in. From then on, mapping rules and roles take effect at once."""
     adopted = bool(state.served.status.adoption) and is_marked_by(state.declared_provider, state.served)
     return adopted or state.served.status.accepted is not None
 
 
 def _records(state: FederationState) -> JsonObject:
-    """`status.applied` stays as it is if Keystone was not queried."""
+    """Build the status fields that record the applied objects and the adoption.
+
+    `status.applied` stays as it is if Keystone was not queried.
+    """
     applied = applied_status(_applied_record(state, state.objects)) if state.objects else {}
     return applied | adoption_status(adoption_after(state))
 
@@ -169,7 +175,10 @@ def _federated(state: FederationState, domain: Condition, result: RuleResult) ->
 
 
 def _of_applied_generation(state: FederationState, mappings: Condition) -> Condition:
-    """While the declared rules are held back, MappingsReady describes those of an earlier generation."""
+    """Give the MappingsReady condition the generation of the rules that are in effect.
+
+    While the declared rules are held back, MappingsReady describes those of an earlier generation.
+    """
     stored = state.stored(MAPPINGS_READY)
     if mappings.reason == CHANGE_HELD_BACK:
         return mappings

@@ -68,7 +68,10 @@ _DRAIN_POLL: Final = 2.0
 
 
 def every_replica_runs_it(state: BackendState, hint: str = "") -> RuleResult:
-    """A pending rollout counts as not projected, even if the backend was Ready. `hint` may explain unready pods."""
+    """Wait until every replica is ready with this configuration, and the old pods are gone.
+
+    A pending rollout counts as not projected, even if the backend was Ready. `hint` may explain unready pods.
+    """
     if state.mount.draining:
         return Waiting("WaitingForRollout", _NOT_REPLACED, after=_DRAIN_POLL)
     if state.mount.rolled_out:

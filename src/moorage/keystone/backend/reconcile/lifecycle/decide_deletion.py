@@ -28,7 +28,10 @@ def nothing_to_finalize(state: BackendState) -> RuleResult:
 
 
 def keystone_is_gone(observed: BackendState) -> RuleResult:
-    """Never block the teardown of the whole stack."""
+    """Finish the deletion and retain the domain if the Keystone is missing or being deleted.
+
+    A backend must never block the teardown of the whole stack.
+    """
     if observed.keystone is not None and not observed.keystone.terminating:
         return None
     state = "does not exist" if observed.keystone is None else "is being deleted"
@@ -36,7 +39,10 @@ def keystone_is_gone(observed: BackendState) -> RuleResult:
 
 
 def configuration_is_gone(state: BackendState) -> RuleResult:
-    """Keystone must never run with the file of a deleted domain. Without a recorded domain, none was projected."""
+    """Wait until no Keystone replica runs with the backend's file.
+
+    Keystone must never run with the file of a deleted domain. Without a recorded domain, none was projected.
+    """
     file = state.file
     if state.conflicting and not _deletes_mounted_domain(state):
         return None  # the mounted file belongs to the conflicting backend
@@ -85,7 +91,7 @@ def domain_has_successor(state: BackendState) -> RuleResult:
 
 
 def admin_password_is_gone(state: BackendState) -> RuleResult:
-    """Without the admin password the domain cannot be deleted, so release the backend."""
+    """Finish the deletion and retain the domain if the admin password, which is needed to delete it, is unavailable."""
     return _retain_and_finalize(state, state.admin_fault) if state.admin_fault else None
 
 
@@ -106,7 +112,7 @@ def api_is_ready_for_deletion(state: BackendState) -> RuleResult:
 
 
 def deletion_lookup_worked(state: BackendState) -> RuleResult:
-    """After a failed lookup, the domain may still exist."""
+    """Fail the deletion unless the domain was looked up. After a failed lookup, the domain may still exist."""
     if isinstance(state.lookup, Lookup):
         return None
     why = state.lookup.message if state.lookup else "Keystone was not queried"

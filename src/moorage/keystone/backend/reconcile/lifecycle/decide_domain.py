@@ -15,7 +15,10 @@ from moorage.keystone.types.backend import RECLAIM
 
 
 def domain_step(state: State, domain_rules: Rules[State], config_rules: Rules[State]) -> RuleResult:
-    """During a rollout, poll instead of backing off, or the status would report that rollout long after its end."""
+    """Evaluate the domain rules, and turn a failure during a rollout into polling.
+
+    With a backoff, the status would report that rollout long after its end.
+    """
     result = evaluate(domain_rules, state)
     if not isinstance(result, Failed):
         return result
@@ -36,7 +39,10 @@ def lineage_step(state: State, domain_rules: Rules[State], result: RuleResult) -
 
 
 def keystone_exists(state: BackendState) -> RuleResult:
-    """No polling is needed: the Keystone watch triggers a reconcile."""
+    """Wait until the referenced Keystone exists.
+
+    No polling is needed: the Keystone watch triggers a reconcile.
+    """
     if state.keystone is not None:
         return None
     hint = f"; {MISSING_KIND}" if state.other_kind_exists else ""
@@ -67,7 +73,7 @@ def admin_password_exists(state: BackendState) -> RuleResult:
 
 
 def last_step_worked(state: BackendState) -> RuleResult:
-    """A failed write ends the reconcile, and the queue retries it."""
+    """Fail the reconcile if the last write to the domain failed, so that the queue retries it."""
     failed = state.failure
     if failed is None or not isinstance(failed.plan, DomainPlan):
         return None
@@ -75,14 +81,17 @@ def last_step_worked(state: BackendState) -> RuleResult:
 
 
 def lookup_worked(state: BackendState) -> RuleResult:
-    """A failed or skipped lookup says nothing about the domain."""
+    """Fail the reconcile if the lookup failed or was skipped, because nothing is then known about the domain."""
     if isinstance(state.lookup, Lookup):
         return None
     return Failed("IdentityAPIError", state.lookup.message if state.lookup else "Keystone was not queried", keep=True)
 
 
 def adopted_domain_exists(state: BackendState) -> RuleResult:
-    """Adopt never creates a domain, and refuses the default domain even under another name."""
+    """In mode Adopt, wait until the domain exists.
+
+    Adopt never creates a domain, and refuses the default domain even under another name.
+    """
     if not state.adopts:
         return None
     if state.found is None:
@@ -96,7 +105,10 @@ def adopted_domain_exists(state: BackendState) -> RuleResult:
 
 
 def domain_is_owned(state: BackendState) -> RuleResult:
-    """Poll a foreign domain of the same name, since it cannot be watched."""
+    """Wait while a domain that this backend did not create has the declared name.
+
+    This polls, since a domain cannot be watched.
+    """
     if state.adopts or not isinstance(state.lookup, Lookup):
         return None
     foreign = state.lookup.named

@@ -31,7 +31,10 @@ def _objection(state: BackendState, fault: Fault, inputs: RenderInputs) -> HeldC
 
 
 def _fields(state: BackendState, fault: Fault) -> tuple[str, ...]:
-    """The edit may be the cause even if a Secret is at fault, as when its metadata is for another entity ID."""
+    """Return the spec fields to blame for a fault: its own field, and those that the edit changed.
+
+    The edit may be the cause even if a Secret is at fault, as when its metadata is for another entity ID.
+    """
     accepted = accepted_backend(state.declared)
     changed = changed_fields(accepted, state.declared) if accepted else ()
 

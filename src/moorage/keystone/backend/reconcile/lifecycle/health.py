@@ -14,7 +14,10 @@ _ADMINISTRATOR_REFUSED: Final = ("AdminLoginRefused", "AuthenticationFailed", "N
 
 
 def checks_of(state: BackendState, own: Iterable[Check]) -> tuple[Check, ...]:
-    """The shared checks appear only if they fail, because passing them shows nothing about logins."""
+    """Combine the backend's own health checks with the shared checks of its Keystone and domain.
+
+    The shared checks appear only if they fail, because passing them shows nothing about logins.
+    """
     return (*_keystone_failure(state), *_domain_failure(state), *own) if state.keystone else ()
 
 

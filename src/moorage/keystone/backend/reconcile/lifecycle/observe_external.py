@@ -49,7 +49,10 @@ def _awaits_file_release(ctx: ReconcileContext, state: BackendState, keystone: E
 
 
 def _api_fault(keystone: ExternalKeystone) -> str:
-    """Leave the first login to the ExternalKeystone controller, which records a rejection."""
+    """Explain why the ExternalKeystone's API must not be used yet, or return "".
+
+    The first login is left to the ExternalKeystone controller, which records a rejection.
+    """
     api = next((item for item in keystone.status.conditions if item.type == API_READY), None)
     if api is None:
         return "its credential has not been checked yet"

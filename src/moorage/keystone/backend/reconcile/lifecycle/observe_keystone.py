@@ -48,7 +48,7 @@ class Subject(NamedTuple):
 
 
 def read_state(ctx: ReconcileContext, source: type[State], subject: Subject, inputs: RenderInputs) -> State:
-    """This reads only the cache."""
+    """Build the part of the observed state that all backend types share, using only the cache."""
     obj, declared, backend, held, _ = subject
     cloud = external_keystone(ctx, backend)
     keystone = _keystone(ctx, backend)

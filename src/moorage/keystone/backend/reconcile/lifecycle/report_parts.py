@@ -71,7 +71,7 @@ _WARNING_REASONS: Final = frozenset(
 
 
 def ready_condition(state: BackendState, required: Sequence[Condition]) -> Condition:
-    """The first of `required` is DomainReady."""
+    """Build the Ready condition from the `required` conditions, the first of which must be DomainReady."""
     return _disabled(state, required[0]) or _renamed(state) or conditions.aggregate(required, _causes_first(required))
 
 
@@ -81,7 +81,10 @@ def for_generation(state: BackendState, outcome: Outcome, found: Sequence[Condit
 
 
 def config_condition(state: BackendState, result: RuleResult, proof: str, note: str = "") -> Condition:
-    """`proof` describes what shows that an ExternalKeystone uses the settings."""
+    """Build the ConfigProjected condition from the result of the configuration rules.
+
+    `proof` describes what shows that an ExternalKeystone uses the settings.
+    """
     if result is None:
         message = proof if state.is_external else "every replica runs this backend's configuration"
         return conditions.true(CONFIG_PROJECTED, "ConfigProjected", message + note)
@@ -170,7 +173,10 @@ def _disabled(state: BackendState, domain: Condition) -> Condition | None:
 
 
 def _renamed(state: BackendState) -> Condition | None:
-    """Logins continue, except those that name the domain."""
+    """Return a false Ready condition if an adopted domain of an ExternalKeystone was renamed, or else None.
+
+    Logins continue after a rename, except those that name the domain.
+    """
     found = state.found
     if not (state.adopts and state.is_external) or found is None or found.name.lower() == state.domain_name.lower():
         return None
@@ -246,7 +252,7 @@ def _is_hidden(outcome: Waiting, domain: Condition) -> bool:
 
 
 def deletion_report(state: BackendState, outcome: Outcome, stored: Sequence[Condition], status: JsonObject) -> Report:
-    """During deletion, keep the stored conditions and report progress in Ready."""
+    """Build the report of a terminating backend, which keeps the stored conditions and shows progress in Ready."""
     events = list(state.events)
     kept = tuple(item for item in stored if item.type != READY)
     if isinstance(outcome, Waiting | Failed):

@@ -105,7 +105,10 @@ def _provider_claim(mine: Sibling) -> Claim:
 
 
 def _remote_id_claim(mine: Sibling) -> Claim:
-    """mod_auth_openidc names an issuer's documents without the scheme and the trailing slash."""
+    """Build the backend's claim to its remote ID, which no sibling may share.
+
+    The scheme and the trailing slash are ignored, because mod_auth_openidc names an issuer's documents without them.
+    """
 
     def refusal(theirs: Sibling) -> FieldError:
         path = "spec.oidc.issuer" if mine.type == "OIDC" else "spec.saml.idpEntityID"
@@ -162,7 +165,10 @@ def conflict_keys(obj: JsonObject) -> Iterator[str]:
 
 
 def agreements(obj: JsonObject) -> dict[str, Hashable]:
-    """Backends may map users into one foreign domain, and OIDC backends with equal settings may share a sidecar."""
+    """Return the keys that a backend may share with its siblings, each with the value on which they must agree.
+
+    Backends may map users into one foreign domain, and OIDC backends with equal settings may share a sidecar.
+    """
     mine = _facts_of(obj)
     keystone = _keystone(obj)
     foreign = set(_mapped(obj["spec"].get("mappings") or ())) - {mine.domain.lower()}
@@ -281,7 +287,10 @@ def facts(backend: KeystoneIdentityBackend) -> Sibling:
 
 
 def _facts_of(obj: JsonObject) -> Sibling:
-    """A sibling may have been stored under another schema, so any field may be missing or of another type."""
+    """Extract the fields that conflict checks compare from a stored backend.
+
+    A sibling may have been stored under another schema, so any field may be missing or of another type.
+    """
     spec = obj["spec"]
     name = text_at(obj, "metadata", "name")
     oidc = spec.get("oidc")

@@ -65,7 +65,10 @@ def check_embedded(path: str, value: str | None) -> Iterator[FieldError]:
 
 
 def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[Finding]:
-    """A protocolID becomes both a section of keystone.conf and an authentication method."""
+    """Refuse or warn about a protocolID that Keystone cannot use.
+
+    A protocolID becomes both a section of keystone.conf and an authentication method.
+    """
     plain = protocol.lower()
     usable = f"use one of {', '.join(sorted(STOCK_PROTOCOLS))}"
     if plain in OWNED_SECTIONS - {allowed}:

@@ -24,7 +24,10 @@ def version_in_use(backend: KeystoneIdentityBackend, objects: FederationObjects,
 
 
 def _kept_schema(backend: KeystoneIdentityBackend, objects: FederationObjects, protocol: Protocol | None) -> Schema:
-    """An adopted mapping keeps any version. Others keep only one that revokes roles, since the rules select 2.0."""
+    """Return the schema settings to keep from the existing mappings.
+
+    An adopted mapping keeps any version. Others keep only a version that revokes roles, since the rules select 2.0.
+    """
     original = _adopted_mapping(backend, objects) or MappingRules("")
     revoking = filter(revokes_roles, _versions_in_use(objects, protocol))
 
@@ -54,7 +57,10 @@ def _adopted_mapping(backend: KeystoneIdentityBackend, objects: FederationObject
 
 
 def _versions_in_use(objects: FederationObjects, protocol: Protocol | None) -> list[str]:
-    """A renamed protocol or provider has no mapping yet, so the backend's earlier mappings count."""
+    """Return the schema version of the protocol's mapping, or else the versions of all the backend's mappings.
+
+    A renamed protocol or provider has no mapping yet, so the backend's earlier mappings count.
+    """
     if protocol and protocol.mapping_id in objects.versions:
         return [objects.versions[protocol.mapping_id]]
     return list(objects.versions.values())

@@ -91,7 +91,10 @@ def attribute_names(saml: Saml) -> tuple[str, ...]:
 
 
 def _spelling_hint(spec: Spec, written: str) -> str:
-    """A header name has lost its letter case, so the suggestion can only be a guess."""
+    """Suggest the name under which a rule should read a claim.
+
+    A header name has lost its letter case, so the suggestion can only be a guess.
+    """
     prefix = prefix_of(spec)
     if written == "REMOTE_USER":
         return f"write {prefix}{'sub' if spec.oidc else 'NAME_ID'}"

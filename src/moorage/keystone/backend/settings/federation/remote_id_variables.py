@@ -24,7 +24,10 @@ def names(spec: Spec) -> tuple[str, ...]:
 
 
 def directives(spec: Spec) -> apache.Lines:
-    """The value is a constant, because these paths admit only this provider. No declared rule can read an alias."""
+    """Build the Apache directives that set the usual remote ID variables to the provider's remote ID.
+
+    The value is a constant, because these paths admit only this provider. No declared rule can read such an alias.
+    """
     block = spec.oidc or spec.saml
     if block is None or not _aliases(spec):
         return ()
@@ -34,5 +37,8 @@ def directives(spec: Spec) -> apache.Lines:
 
 
 def _aliases(spec: Spec) -> tuple[str, ...]:
-    """The mode decides, because an export has no status, and the adoption annotation may be added or removed later."""
+    """Return the usual remote ID variables in mode Adopt, and none otherwise.
+
+    The mode decides, because an export has no status, and the adoption annotation may be added or removed later.
+    """
     return _USUAL[spec.type] if spec.domain.mode == "Adopt" else ()

@@ -57,7 +57,9 @@ def _pool_key(values: Mapping[str, str]) -> str:
 
 
 def _escape(name: str, value: str) -> str:
-    r"""Keystone formats each value except the password with `%`, and oslo.config then substitutes `$name`.
+    r"""Escape an option's value so that Keystone reads it back unchanged.
+
+    Keystone formats each value except the password with `%`, and oslo.config then substitutes `$name`.
 
     oslo.config first replaces `\$` with `$$`, so a dollar sign after a backslash is escaped with a backslash.
     """

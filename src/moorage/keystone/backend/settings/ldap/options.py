@@ -34,7 +34,10 @@ class OptionType:
 
 
 def _number(kind: Callable[[str], float], value: str, least: float | None = None) -> bool:
-    """Keystone parses a blank value as None."""
+    """Whether the value is a number of this kind, and not below `least`.
+
+    A blank value passes, because Keystone parses it as None.
+    """
     if not value.strip():
         return True
     try:

@@ -71,7 +71,7 @@ def is_encrypted(options: Mapping[str, Any]) -> bool:
 
 
 def addresses(url: str) -> list[str]:
-    """libldap skips the empty entries of a list."""
+    """Split a comma-separated list of LDAP URLs, skipping empty entries as libldap does."""
     return [address for address in map(str.strip, url.split(",")) if address]
 
 

@@ -58,7 +58,7 @@ def is_dn(value: str) -> bool:
 
 
 def _is_text(written: str) -> bool:
-    """Like python-ldap, raise UnicodeDecodeError if the value is not UTF-8."""
+    """Return True if a value in a DN decodes as UTF-8. Otherwise raise UnicodeDecodeError, as python-ldap does."""
     if written.startswith("#"):
         bytes.fromhex(written[1:]).decode()
     else:

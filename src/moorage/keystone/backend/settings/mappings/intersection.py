@@ -60,7 +60,10 @@ def _admitted(entry: MappingRemote, rules: Sequence[MappingRule]) -> tuple[str, 
 
 
 def _admits(rule: MappingRule, entry: MappingRemote, value: str) -> bool:
-    """A rule without a comparable list may admit any value."""
+    """Whether the rule may admit this value of the entry's claim.
+
+    A rule without a comparable list may admit any value.
+    """
     alike = (item for item in rule.remote if (item.type, bool(item.regex)) == (entry.type, bool(entry.regex)))
     listed = {name for item in alike for name in item.any_one_of or ()}
     return value in listed or not listed

@@ -263,7 +263,7 @@ def _count(usable: int, silent: list[int]) -> str:
 
 
 def _printable(path: str, model: Model) -> Iterator[FieldError]:
-    """These values appear in events and tables, so each must be a single line."""
+    # These values appear in events and tables, so each must be a single line.
     for where, text in _texts(path, model):
         yield from control_characters(where, text)
 

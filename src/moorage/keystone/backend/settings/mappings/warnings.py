@@ -142,7 +142,10 @@ def _roleless(local: MappingLocal) -> Iterator[str]:
 
 
 def _moved_projects(spec: Spec, local: MappingLocal) -> Iterator[str]:
-    """A domain that was meant for `groups` also applies to projects from schema 2.0 on."""
+    """Warn about projects that default to the domain of the entry's groups instead of the backend's.
+
+    A domain that was meant for `groups` also applies to projects from schema 2.0 on.
+    """
     if not honors_domains(spec.mapping_schema_version or "") or local.groups is None or local.domain is None:
         return
 

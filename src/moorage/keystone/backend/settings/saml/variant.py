@@ -83,7 +83,10 @@ def _check_for_kind(backend: KeystoneIdentityBackend, saml: Saml) -> Iterator[Fi
 
 
 def _check_attributes(names: tuple[str, ...]) -> Iterator[FieldError]:
-    """Attributes become request headers, whose names are case-insensitive."""
+    """Refuse forwarded attributes whose names are invalid or would collide.
+
+    Attributes become request headers, whose names are case-insensitive.
+    """
     headers = [name.upper() for name in names]
     for index, name in enumerate(names):
         path = f"spec.saml.forwardAttributes[{index}]"
@@ -102,7 +105,10 @@ def _check_attributes(names: tuple[str, ...]) -> Iterator[FieldError]:
 
 
 def _check_aliases(saml: Saml) -> Iterator[FieldError]:
-    """mod_auth_mellon renames an attribute, so each can have only one name."""
+    """Refuse attribute aliases that are invalid or would collide.
+
+    mod_auth_mellon renames an attribute, so each can have only one name.
+    """
     aliases = saml.attribute_aliases or {}
     plain = saml.forward_attributes or ()
     headers = {name.upper() for name in plain if name not in aliases} | _OWN_HEADERS
@@ -286,7 +292,10 @@ def _native_directives(backend: KeystoneIdentityBackend, saml: Saml, base: Publi
 
 
 def _withhold_cookies() -> apache.Lines:
-    """Keystone logs its whole environment at DEBUG. The module's own endpoints read the cookie after this applies."""
+    """Build the directives that remove cookies from requests, because Keystone logs its whole environment at DEBUG.
+
+    The module's own endpoints are exempt, because they read the cookie after this applies.
+    """
     unset = apache.directive("RequestHeader", "unset", "Cookie", "expr=%{REQUEST_URI} !~ m#/auth/mellon/#")
     return apache.section("IfModule", "headers_module", (unset,))
 
@@ -350,7 +359,10 @@ def _require_login() -> apache.Lines:
 
 
 def _claim(header: str, variable: str) -> apache.Lines:
-    """Omit a claim with control characters. mod_headers writes it verbatim, which would allow header injection."""
+    """Build the directives that copy a claim into a request header, unless it has control characters.
+
+    mod_headers writes the claim verbatim, so those would allow header injection.
+    """
     plain = f"expr=!(reqenv('{variable}') =~ /[[:cntrl:]]/)"
     return (
         apache.directive("RequestHeader", "unset", header),

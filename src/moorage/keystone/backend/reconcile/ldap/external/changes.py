@@ -42,7 +42,10 @@ def _shown(name: str, old: str, new: str) -> tuple[str, str]:
 
 
 def file_changes(state: DirectoryState) -> Iterator[Edit]:
-    """The installed file cannot be read, but a user's ID is a hash of the domain and the ID attribute's value."""
+    """Yield an edit unless the declared settings are shown to give users the same IDs as the installed file.
+
+    The installed file cannot be read, but a user's ID is a hash of the domain and the ID attribute's value.
+    """
     probed = state.directory
     ldap = state.served.spec.ldap
     if state.external is None or ldap is None:

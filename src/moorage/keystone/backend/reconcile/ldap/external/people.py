@@ -84,7 +84,10 @@ async def _groups(identity: Identity, domain: str, names: Iterable[str]) -> dict
 
 
 async def _people(identity: Identity, domain: str, names: Iterable[str]) -> dict[str, Person]:
-    """Keystone derives its IDs from the domain, so they cannot be compared."""
+    """Look up the enabled directory users with these names, and their groups.
+
+    IDs are left empty. Keystone derives them from the domain, so they cannot be compared.
+    """
     people = {}
     for name in names:
         for user in await identity.directory.users(domain, name):

@@ -54,7 +54,10 @@ def edit_of(state: DirectoryState, directory: ConfigState) -> OptionsEdit:
 
 
 async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
-    """A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it."""
+    """Test the desired configuration in a temporary, disabled domain, and return the state with the results.
+
+    A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it.
+    """
     desired = directory.desired
     assert desired is not None
 
@@ -147,14 +150,15 @@ async def _nobody_left(state: DirectoryState, identity: Identity, temporary_doma
 
 
 async def _has_member(identity: Identity, domain: str, groups: Sequence[str], known: UserLookup) -> bool:
-    """A known member saves a long list."""
+    """Whether any of the groups has a member. The known user is checked first, which can save a long list."""
     return any(name.lower() in known.groups for name in groups) or bool(await find_member(identity, domain, groups))
 
 
 async def try_stored_config(identity: Identity, directory: ConfigState) -> ConfigState:
-    """Confirm a failure, because a pooled connection may only have gone stale.
+    """Test the domain's stored configuration with a user lookup.
 
-    Without a test, the write is yet to be announced, so the next reconcile confirms it.
+    A failure is confirmed by a second lookup, because a pooled connection may only have gone stale. Without a test of
+    the new settings, the write is yet to be announced, so the next reconcile confirms the failure instead.
     """
     for _ in range(2 if directory.temporary_lookup else 1):
         lookup = await find_user(identity, directory.domain, ANY_NAME, may_list=False)
