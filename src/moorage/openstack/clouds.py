@@ -85,7 +85,10 @@ class _Config(OpenStackConfig):
         super().__init__(override_defaults={"api_timeout": timeout})
 
     def _load_yaml_json_file(self, filelist: Sequence[str]) -> Any:
-        """Newer openstacksdk skips a broken file silently, and older versions quote it, which may show a password."""
+        """Load the first readable file with Moorage's own parser instead of openstacksdk's.
+
+        Newer openstacksdk skips a broken file silently, and older versions quote it, which may show a password.
+        """
         for path in (path for path in filelist if os.access(path, os.R_OK)):
             try:
                 self._files.append(clouds_file.read(path))
@@ -107,7 +110,10 @@ class _Config(OpenStackConfig):
 
 
 def _show_device_prompts() -> None:
-    """keystoneauth logs the link of a device login as a warning. Without it, a command would seem to hang."""
+    """Print keystoneauth's prompts for a device login on standard error.
+
+    keystoneauth logs the link as a warning. Without the link, a command would seem to hang.
+    """
     logger = logging.getLogger("keystoneauth.identity.v3.oidc")
     logger.setLevel(logging.WARNING)
     logger.handlers = [logging.StreamHandler(sys.stderr)]
@@ -147,7 +153,10 @@ def _setting(config: JsonObject, option: Opt) -> Any:
 
 
 def _apply_variables(config: JsonObject, options: Sequence[Opt]) -> None:
-    """Variables override the entry. Warn about that, because an openrc file of another cloud may still be loaded."""
+    """Override the entry's auth settings with OS_* variables, and warn about those that change a value.
+
+    The warning is needed because an openrc file of another cloud may still be loaded.
+    """
     overriding = []
     for option in options:
         key = next(filter(_variable, (*_spellings(option), *_OLD_NAMES.get(option.dest, ()))), None)
@@ -224,7 +233,10 @@ def _unknown_cloud(name: str, files: Sequence[clouds_file.CloudsFile]) -> InputE
 
 
 def _unusable(error: Exception, origin: str) -> InputError:
-    """The libraries do not validate settings, and their other errors may quote a secret."""
+    """Turn a library's exception into an InputError that quotes at most the names of settings.
+
+    The libraries do not validate settings, and their errors may quote a secret.
+    """
     if missing := re.search(r"missing \d+ required .*: (.+)", str(error)):
         return InputError("credentials", f"no {missing[1]}", f"Add it to {origin}")
     if unknown := re.search(r"unexpected keyword argument '(\w+)'", str(error)):

@@ -33,7 +33,10 @@ class DatabaseCluster(NamedTuple):
 async def observe_cluster(
     ctx: ReconcileContext, instance: ServiceInstance, secrets: Secrets, observed: Observed, *, deployed: bool
 ) -> DatabaseCluster:
-    """`observed` holds the service's children, and the objects of its `database_feature`."""
+    """Read the state of a service's database cluster and of its account there.
+
+    `observed` holds the service's children, and the objects of its `database_feature`.
+    """
     server = problem_of(database_feature(instance), observed)
     is_server_down = server is not None and server.reason == "ClusterNotReady"
     only_password = stored_password(instance, observed) if is_server_down else None
@@ -78,6 +81,9 @@ def _url_in(instance: ServiceInstance, observed: Observed, suffix: str) -> str:
 
 
 def _may_have_another_login(pod: JsonObject, current: dict[str, str]) -> bool:
-    """A container reads the URL when it starts. A Job's pod does not show which one it got, so it always counts."""
+    """Whether a running pod may use another database login than the current one.
+
+    A container reads the URL when it starts. A Job's pod does not show which one it got, so it always counts.
+    """
     is_running = status_of(pod).get("phase", "Pending") not in ("Pending", "Succeeded", "Failed")
     return is_running and not current.items() <= annotations_of(pod).items()

@@ -16,7 +16,10 @@ _MAX_INT32: Final = 2**31 - 1
 
 
 def check_budget(budget: PodDisruptionBudget | None, replicas: int) -> Iterator[FieldError]:
-    """`replicas` is the lowest number of API pods, at which a budget is strictest."""
+    """Refuse a disruption budget that is malformed or would block every node drain.
+
+    `replicas` is the lowest number of API pods, at which a budget is strictest.
+    """
     if budget is None:
         return
 

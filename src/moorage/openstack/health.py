@@ -19,7 +19,10 @@ TIMEOUT: Final = 10.0
 
 
 def health_probe(run: Callable[[], Awaitable[Check]], inputs: object, duration: Histogram) -> Probe:
-    """A failure is not reused, so that the next reconcile sees an API that has started."""
+    """Wrap a health check in a probe that records its duration.
+
+    A failure is not reused, so that the next reconcile sees an API that has started.
+    """
 
     async def timed() -> Check:
         with duration.labels(HEALTH_CHECK).time():
@@ -29,7 +32,10 @@ def health_probe(run: Callable[[], Awaitable[Check]], inputs: object, duration: 
 
 
 async def check_api(ctx: ReconcileContext, url: str) -> Check:
-    """The message stays the same while the state does."""
+    """Check that a GET of `url` returns 200 or 300.
+
+    The check's message stays the same for as long as the API's state does.
+    """
     try:
         status = (await ctx.workloads.get(url, TIMEOUT)).status
     except TimeoutError:

@@ -139,6 +139,9 @@ def next_step(
 
 
 def _is_idle_and_outdated(live: JsonObject, desired: JsonObject) -> bool:
-    """A Job's pod is ready while its command runs. That must not be interrupted, because it may be a migration."""
+    """Whether a Job has an outdated template and no command running.
+
+    A Job's pod is ready while its command runs. That must not be interrupted, because it may be a migration.
+    """
     hashes = [annotations_of(job).get(TEMPLATE_HASH) for job in (live, desired)]
     return hashes[0] != hashes[1] and not status_of(live).get("ready")

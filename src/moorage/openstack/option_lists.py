@@ -53,5 +53,5 @@ def entries_of(value: str) -> list[str]:
 
 
 def _by_name(entries: Sequence[str]) -> dict[str, str]:
-    """An entry such as `amqp=INFO` replaces the one of the same name."""
+    """Index entries by name, so that one such as `amqp=INFO` replaces an earlier one of the same name."""
     return {entry.partition("=")[0]: entry for entry in entries}

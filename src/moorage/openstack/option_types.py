@@ -145,7 +145,7 @@ ANY_RELEASE: Final = 0
 
 
 def section_name(section: str) -> str:
-    """oslo.config ignores the letter case of every section but DEFAULT."""
+    """Normalize a section's name. oslo.config ignores the letter case of every section but DEFAULT."""
     return section if section == "DEFAULT" else section.lower()
 
 

@@ -50,7 +50,10 @@ def with_spread(pod: JsonObject, instance: ServiceInstance, settings: Deployment
 
 
 def _on_the_volumes_node(affinity: JsonObject, instance: ServiceInstance) -> JsonObject:
-    """The volume attaches to one node, which the Jobs and both pods of a rollout must share."""
+    """Add the affinity terms that keep all of an instance's pods on one node.
+
+    The volume attaches to one node, which the Jobs and both pods of a rollout must share.
+    """
     own_pods = {"labelSelector": {"matchLabels": instance.selector()}}
     affinity = _with_term(affinity, "podAffinity", REQUIRED, {**own_pods, "topologyKey": _HOST})
 

@@ -138,7 +138,7 @@ def manage_template(
 
 
 def manage_argv(profile: ServiceProfile, args: Sequence[str], program: Sequence[str] | None = None) -> list[str]:
-    """`program` takes the place of the service's management command."""
+    """Build the command line of the service's management command, or of `program` in its place."""
     return [*(program or [profile.manage_command]), f"--config-dir={profile.config_dir}", *map(literal, args)]
 
 
@@ -157,7 +157,10 @@ def with_pull_policy(template: JsonObject, image: Image | None) -> JsonObject:
 
 
 def _job_settings(jobs: Jobs | None, inherited: Deployment) -> Deployment:
-    """Anti-affinity is not inherited: it is meant to spread replicas, and could leave no node for a Job."""
+    """Merge the declared Job settings over those that Jobs inherit from the Deployment.
+
+    Anti-affinity is not inherited: it is meant to spread replicas, and could leave no node for a Job.
+    """
     affinity = inherited.affinity and inherited.affinity.model_copy(update={"pod_anti_affinity": None})
     declared = {name: value for name, value in jobs or () if value is not None}
     return inherited.model_copy(update={"affinity": affinity, **declared})

@@ -125,6 +125,9 @@ def _faults(kind: str, rules: Mapping[str, str], *, is_complete: bool) -> Iterat
 
 @cache
 def _known_names(kind: str) -> frozenset[str]:
-    """oslo.policy applies the rule `default` wherever one is missing."""
+    """Return the names of a service's policy rules, including `default`.
+
+    oslo.policy applies the rule `default` wherever one is missing.
+    """
     names = json.loads(files(_CATALOGS[kind]).joinpath("policy_names.json").read_text(encoding="utf-8"))
     return frozenset({"default", *names})

@@ -63,7 +63,10 @@ def upgrade_fault(installed: str, target: str) -> tuple[str, str] | None:
 
 
 def tag_upgrade_fault(profile: ServiceProfile, installed: str | None, target: str | None) -> tuple[str, str] | None:
-    """Like `upgrade_fault`, for image tags of either style. Tags that name no version cannot be checked, and pass."""
+    """Return the `upgrade_fault` between two image tags of either style, or None.
+
+    Tags that name no version cannot be checked, and pass.
+    """
     start = major_of_tag(profile, installed)
     end = major_of_tag(profile, target)
     if start is None or end is None:

@@ -14,7 +14,10 @@ from moorage.http.tls import apply_policy
 
 class _Adapter(HTTPAdapter):
     def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
-        """requests calls this for each request's connection pool. urllib3 then loads the CAs into the context."""
+        """Apply Moorage's TLS policy to a connection pool.
+
+        requests calls this for each request's connection pool. urllib3 then loads the CAs into the context.
+        """
         super().cert_verify(conn, url, verify, cert)  # type: ignore[no-untyped-call]
 
         mode = ssl.CERT_REQUIRED if verify else ssl.CERT_NONE

@@ -59,7 +59,10 @@ def service(
 def disruption_budget(
     instance: ServiceInstance, replicas: int, declared: PodDisruptionBudget | None = None
 ) -> JsonObject:
-    """By default, keep one API pod available. Neither a single replica nor an unready pod blocks a node drain."""
+    """Build the PodDisruptionBudget of the API pods.
+
+    By default it keeps one pod available. Neither a single replica nor an unready pod blocks a node drain.
+    """
     default = {"minAvailable": 1} if replicas > 1 else {"maxUnavailable": 1}
     no_job = [{"key": "batch.kubernetes.io/job-name", "operator": "DoesNotExist"}]
     spec = {

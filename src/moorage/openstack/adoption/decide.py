@@ -81,7 +81,10 @@ class DatabaseCheck:
         return step
 
     def _without_consent(self, step: Waiting, *, is_current: bool) -> Waiting:
-        """The Job is retried, in case the database or the keys change. Its last report stands meanwhile."""
+        """Put the check's findings into a waiting step, while nobody has consented to using the existing data.
+
+        The Job is retried, in case the database or the keys change. Its last report stands meanwhile.
+        """
         if self.findings and is_current:
             name = database_name(self.instance.database)
             message = f"{name} already holds data, and nothing has been written to it: {self.findings.message}"

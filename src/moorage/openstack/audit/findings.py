@@ -23,7 +23,10 @@ class Repair(NamedTuple):
 
     @property
     def command(self) -> str:
-        """Empty if a name in it has control characters, because escaping those would name another object."""
+        """The commands as one shell line.
+
+        It is empty if a name in it has control characters, because escaping those would name another object.
+        """
         command = " && ".join(self.commands)
         return command if command.isprintable() else ""
 

@@ -42,7 +42,10 @@ def autoscaler_feature(instance: ServiceInstance, settings: Autoscaling | None, 
 
 
 def _cannot_scale(autoscaler: JsonObject) -> str:
-    """Missing metrics do not count: they are missing during every rollout, and the pods serve regardless."""
+    """Explain why the autoscaler cannot scale, or return "".
+
+    Missing metrics do not count: they are missing during every rollout, and the pods serve regardless.
+    """
     able = find(from_wire(status_of(autoscaler).get("conditions")), "AbleToScale")
     return f"cannot scale: {able.message}" if able is not None and able.status == "False" else ""
 

@@ -82,7 +82,10 @@ def _account_objects(instance: ServiceInstance) -> tuple[tuple[ResourceType, str
 
 
 def _account_needs(instance: ServiceInstance, account: Account) -> Iterator[Need]:
-    """The User reads a copy of the password, because mariadb-operator would keep a trailing newline."""
+    """Yield the password Secret, the User and the Grant that a database account needs.
+
+    The User reads a copy of the password, because mariadb-operator would keep a trailing newline.
+    """
     if account.password is None:
         return
 

@@ -43,6 +43,6 @@ async def _child(client: Client, owner: JsonObject, kind: ResourceType, name: st
 
 
 async def _patch_policy(client: Client, kind: ResourceType, child: JsonObject, policy: JsonObject) -> None:
-    """The policy is a write of its own, so that no other field can get it refused."""
+    # The policy is a write of its own, so that no other field can get it refused.
     if not policy.items() <= child["spec"].items():
         await client.patch(kind, key_of(child), {"spec": policy})

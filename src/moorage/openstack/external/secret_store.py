@@ -55,7 +55,10 @@ def _request_push(desired: Ensure, live: JsonObject) -> tuple[Ensure]:
 
 
 def _not_pushed(version: str, push: JsonObject) -> str:
-    """Its Ready condition stays True after an edit, so only `syncedResourceVersion` shows what was pushed."""
+    """Explain why a PushSecret has not pushed this version of its Secret, or return "".
+
+    Its Ready condition stays True after an edit, so only `syncedResourceVersion` shows what was pushed.
+    """
     if problem := unmet()(push):
         return problem
 

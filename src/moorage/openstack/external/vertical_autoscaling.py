@@ -51,6 +51,9 @@ def _autoscaler(instance: ServiceInstance, name: str, settings: VerticalAutoscal
 
 
 def _unsupported(autoscaler: JsonObject) -> str:
-    """A missing recommendation does not count: it takes minutes, and the pods serve regardless."""
+    """Explain why the autoscaler's configuration is not supported, or return "".
+
+    A missing recommendation does not count: it takes minutes, and the pods serve regardless.
+    """
     found = find(from_wire(status_of(autoscaler).get("conditions")), "ConfigUnsupported")
     return f"is not supported: {found.message}" if found is not None and found.is_true else ""

@@ -131,7 +131,11 @@ class Access:
         return [*found, *(item for item in await self.system_assignments() if item not in known)]
 
     async def system_assignments(self) -> list[JsonObject]:
-        """Keystone 25 keeps its cached lists after a system grant. Any value means "all", and a new one is uncached."""
+        """List the role assignments on the system, bypassing Keystone's cache.
+
+        Keystone 25 keeps its cached lists after a system grant. Any value of `scope.system` means "all", so a random
+        one gets an uncached list.
+        """
         found = await self._caller.pages("/role_assignments", "role_assignments", {"scope.system": uuid4().hex})
         return [item for item in found if "system" in item["scope"]]
 
@@ -169,6 +173,6 @@ def _by_name(items: Iterable[JsonObject]) -> dict[str, str]:
 
 
 def _named(items: Iterable[JsonObject], name: str) -> str:
-    """Prefer the exact spelling, but accept a case-insensitive database's match."""
+    """Return the ID for a name, or "". Prefer the exact spelling, but accept a case-insensitive database's match."""
     found = _by_name(items)
     return found.get(name) or next(iter(found.values()), "")

@@ -79,7 +79,7 @@ class Directory:
         await self._caller.call("DELETE", f"{_config_path(domain)}/{quoted(section)}/{quoted(name)}")
 
     async def delete_config(self, domain: str) -> None:
-        """Raises NotFound if there is none."""
+        """Delete a domain's configuration. Raises NotFound if there is none."""
         await self._caller.call("DELETE", _config_path(domain))
 
     async def users(self, domain: str, name: str = "") -> list[User]:
@@ -96,7 +96,7 @@ class Directory:
         return _users(await self._caller.call("GET", "/users", params=params))
 
     async def members(self, group: str) -> list[User]:
-        """Keystone searches the directory once for each member."""
+        """List a group's members. Keystone searches the directory once for each member."""
         return _users(await self._caller.call("GET", f"/groups/{quoted(group)}/users"))
 
     async def is_member(self, user: str, group: str) -> bool:

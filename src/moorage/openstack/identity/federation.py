@@ -130,13 +130,13 @@ def _protocol_path(provider: str, id: str) -> str:
 
 
 def _protocol_body(desired: Protocol) -> JsonObject:
-    """An empty attribute is omitted, because the API cannot reset it to null."""
+    # An empty attribute is omitted, because the API cannot reset it to null.
     attribute = {"remote_id_attribute": desired.remote_id_attribute} if desired.remote_id_attribute else {}
     return {"protocol": {"mapping_id": desired.mapping_id} | attribute}
 
 
 def _rules(rules: Sequence[JsonObject], version: str) -> JsonObject:
-    """Without a schema version, Keystone applies its default."""
+    """Build the request body for a mapping. Without a schema version, Keystone applies its default."""
     return {"mapping": {"rules": list(rules), **({"schema_version": version} if version else {})}}
 
 

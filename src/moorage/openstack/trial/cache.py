@@ -16,7 +16,10 @@ NAME: Final = "cache"
 
 
 def cache_connection(cache: Cache | None, extra: Mapping[str, str] | None) -> Connection:
-    """`extra` is `extraConfig[cache]`, which changes together with the servers because it has their TLS and login."""
+    """Build the connection that a cache trial tests.
+
+    `extra` is `extraConfig[cache]`, which changes together with the servers because it has their TLS and login.
+    """
     wire = cache.model_dump(mode="json", by_alias=True, exclude_defaults=True) if cache else None
     settings = {"cache": wire, "extraConfig": {"cache": extra}}
     if cache is None or not cache.servers:

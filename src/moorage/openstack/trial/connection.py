@@ -35,7 +35,7 @@ class Connection:
 
     @property
     def user(self) -> bytes:
-        """A service user is named among the options of its login."""
+        """The name of the user who logs in. A service user is named among the options of its login."""
         options: dict[str, str] = json.loads(self.values.get("options.json", b"{}"))
         return self.values.get("username") or options.get("username", "").encode()
 
@@ -72,7 +72,7 @@ def files_secret(instance: ServiceInstance, suffix: str, files: Mapping[str, byt
 
 
 def _changed_paths(path: str, before: object, after: object) -> Iterator[str]:
-    """A reference counts as one field."""
+    """Yield the paths of the fields that differ. A reference counts as one field."""
     if before == after:
         return
 

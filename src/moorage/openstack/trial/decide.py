@@ -151,7 +151,10 @@ class Trial:
         return Progress(writes, Waiting(CHANGE_HELD_BACK, held.message, after=jobs.MAX_POLL), held)
 
     def _job(self, roles: Mapping[str, Mapping[str, bytes]], revision: str) -> JsonObject:
-        """The command is an input, because a Job of another release may complete although the settings fail."""
+        """Build the Job that tests a connection.
+
+        The command is an input, because a Job of another release may complete although the settings fail.
+        """
         template = trial_template(self.instance, self.command, self._job_name, roles)
         command = template["spec"]["containers"][0]["command"]
         inputs = [revision, self.instance.image.reference, self.annotations.get(PROBE_AT, ""), command]
