@@ -253,7 +253,10 @@ def main() -> None:
 
 
 def _discard_unwritable_output() -> None:
-    """Python would try to write it again at exit, print that error too, and exit with 120."""
+    """Discard buffered standard output that cannot be written.
+
+    Otherwise Python would try to write it again at exit, print that error too, and exit with 120.
+    """
     try:
         if sys.stdout is not None:
             sys.stdout.flush()

@@ -105,7 +105,10 @@ def _matching_kinds(known: Iterable[str], typed: str) -> list[str]:
 
 
 def _matching(words: Iterable[str], typed: str) -> list[str]:
-    """Bash inserts a word without quotes, so omit any that it would interpret."""
+    """Return the sorted words that start with `typed`.
+
+    Bash inserts a word without quotes, so any word that it would interpret is omitted.
+    """
     from shlex import quote
 
     return sorted(word for word in words if word.startswith(typed) and quote(word) == word)

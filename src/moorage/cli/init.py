@@ -165,7 +165,10 @@ def command(
 
 
 def _next_step(destination: Destination, out: Path, new_project: str) -> str:
-    """`new_project` is in the backend's own domain, so it can be created only after the first apply."""
+    """Describe what the user should run after the starter is written.
+
+    `new_project` is in the backend's own domain, so it can be created only after the first apply.
+    """
     from moorage.app.starters.parents import find_parent
 
     folder = shlex.quote(str(out))

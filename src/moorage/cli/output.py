@@ -97,7 +97,7 @@ def _error_width() -> int:
 
 
 def print_prose(text: str, indent: str = "  ") -> None:
-    """On a terminal, wrap each line at words."""
+    """Print text. On a terminal, wrap each line between words."""
     width = shutil.get_terminal_size().columns if sys.stdout.isatty() else sys.maxsize
     for line in text.split("\n"):
         click.echo(_wrapped(line, width, indent))
@@ -130,7 +130,10 @@ def print_remaining_access(lines: Iterable[str]) -> None:
 
 
 def print_json(value: Any, *, one_line: bool = False, ascii_only: bool = False) -> None:
-    """`ascii_only` keeps names from a cloud, directory or provider from controlling the terminal."""
+    """Print a value as JSON.
+
+    `ascii_only` keeps names from a cloud, directory or provider from controlling the terminal.
+    """
     click.echo(json.dumps(value, ensure_ascii=ascii_only, indent=None if one_line else 2))
 
 

@@ -98,7 +98,10 @@ def command(
     deployment = read_any_tool(current)
 
     def complete(resources: Resources) -> Resources:
-        """A Secret that a cluster lacks would really block its backend, so it gets no stand-in."""
+        """Add the installed files, and stand-ins for missing Secrets unless the plan is for a cluster.
+
+        A Secret that a cluster lacks would really block its backend, so it gets no stand-in.
+        """
         resources = with_installed_files(resources, deployment)
         return resources if kubeconfig or context else with_stand_ins(resources)
 

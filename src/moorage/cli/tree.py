@@ -74,7 +74,7 @@ def _print_result(mark: str, name: str, item: JsonObject) -> None:
 
 
 def _print_message(lead: str, message: str, colour: str) -> None:
-    """A message may quote several lines of a log."""
+    """Print a wrapped message. It may have several lines, as when it quotes a log."""
     indent = "    "
     first, *others = message.split("\n")
 

@@ -60,7 +60,7 @@ def command(selection: Selection, condition: str | None, timeout: str, output: O
 
 
 def _condition_type(text: str) -> str:
-    """Also accept kubectl's `condition=Ready` and `condition=Ready=True`."""
+    """Return the condition type in `Ready`, or in kubectl's `condition=Ready` or `condition=Ready=True`."""
     return re.sub(r"(?i)^condition=(\w+)(=true)?$", r"\1", text)
 
 

@@ -198,7 +198,10 @@ def _print_events(
 
 
 def _print_for_terminal(events: Sequence[JsonObject], summary: _Columns, parties: _Columns) -> None:
-    """Four columns of IDs fit few terminals, so they share one that wraps."""
+    """Print audit events as a table for a terminal.
+
+    Four columns of IDs fit few terminals, so they share one column that wraps.
+    """
     rows = []
     for event in events:
         pairs = [f"{name.lower()}={value}" for name, cell in parties.items() if (value := cell(event))]
