@@ -109,7 +109,7 @@ class _Demo:
         return Command("delegation", [*MOORAGE, "delegation", "serve"], self.folder, self._environment)
 
     def _raise_timeout(self) -> None:
-        """Keystone shares this host with everything else, and may respond slowly."""
+        # Keystone shares this host with everything else, and may respond slowly.
         config = Path(self.variables["MOORAGE_DELEGATION_CONFIG"])
         config.write_text(config.read_text().replace("[keystone]\n", "[keystone]\ntimeout = 60\n"))
 
@@ -186,7 +186,7 @@ class _Demo:
 
     @property
     def _environment(self) -> dict[str, str]:
-        """Leave out the user's OS_* variables, which belong to another cloud, and their proxy."""
+        """Build a command's environment, without the user's proxy and OS_* variables, which belong to another cloud."""
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("OS_")}
         return inherited | self.variables | {"no_proxy": "*"}
 

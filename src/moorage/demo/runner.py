@@ -25,7 +25,10 @@ MOORAGE = (sys.executable, "-m", "moorage.cli")
 
 
 def run_demo(story: Story, *, keep: bool, verbose: bool) -> None:
-    """Raises KeyboardInterrupt if a signal stops the demo before its last step."""
+    """Run a demo in a temporary folder, and show its progress.
+
+    Raises KeyboardInterrupt if a signal stops the demo before its last step.
+    """
     console = Console(verbose=verbose)
 
     async def with_progress() -> None:
