@@ -19,7 +19,10 @@ class Backoff:
     jitter: float = 0.2
 
     def delay(self, failures: int, chance: float) -> float:
-        """`failures` counts from 0, and `chance` is a random number from 0 to 1."""
+        """Return the seconds to wait before the next attempt, which double with each failure up to the cap.
+
+        `failures` counts from 0, and `chance` is a random number from 0 to 1.
+        """
         full = min(self.cap, self.base * 2.0 ** min(failures, 60))
         return full * (1.0 - self.jitter * chance)
 

@@ -63,7 +63,10 @@ class HeldChange(NamedTuple):
 
 
 def _is_mistake(held: HeldChange) -> bool:
-    """Forcing a refused password or a misspelt group is possible, but would only lock users out."""
+    """Whether a held change is probably a mistake that should be fixed instead of forced.
+
+    Forcing a refused password or a misspelt group is possible, but would only lock users out.
+    """
     is_about_secrets = bool(held.fields) and all(map(_names_secret, held.fields))
     return held.cause == "SuspectedTypo" or (is_about_secrets and held.cause not in _UNTESTED)
 

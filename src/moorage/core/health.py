@@ -141,7 +141,7 @@ def _entry(check: Check, before: JsonObject, *, changed: bool) -> JsonObject:
 
 
 def _summary(found: Sequence[Health], next_command: str) -> Health:
-    """The first of the worst results decides."""
+    """Summarize several health results as one. The first of the worst results decides."""
     if not found:
         return Health(Verdict.UNKNOWN, NOT_CHECKED, "nothing can be checked in the resource's state", next_command)
 

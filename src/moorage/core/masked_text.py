@@ -39,7 +39,10 @@ def refuse_masked(obj: JsonObject) -> None:
 
 
 def _mark_probe(secret: str) -> str:
-    """A real password may contain asterisks, so they must be all that precedes a separator."""
+    """Return a marker if a secret consisted of the asterisks that the probe text stands for, or else the secret.
+
+    A real password may contain asterisks, so they must be all that precedes a separator.
+    """
     return _FOUND if re.match(rf"""{_PROBE}($|[\s,;&)}}\]"'])""", secret) else secret
 
 

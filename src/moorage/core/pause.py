@@ -13,7 +13,10 @@ PAUSED: Final = "Paused"
 
 
 def is_paused(obj: JsonObject) -> bool:
-    """Any value but `false` pauses, because a misspelled request must not be ignored in an emergency."""
+    """Whether the object's annotation pauses its reconciliation.
+
+    Any value but `false` pauses, because a misspelled request must not be ignored in an emergency.
+    """
     annotations = annotations_of(obj)
     return str(annotations.get(PAUSE, "false")).lower() != "false"
 

@@ -94,7 +94,7 @@ class _Loader(_Base):  # type: ignore[misc]
         return bytes(self.construct_yaml_binary(node)).decode(errors="replace")
 
     def refuse_tag(self, node: yaml.Node) -> NoReturn:
-        """Do not show the tag, which may be an unquoted password."""
+        """Refuse a custom tag without showing it, because it may be an unquoted password."""
         raise _at(node, "custom YAML tags are not supported; put a value that starts with ! in quotes")
 
     def construct_truth(self, node: yaml.ScalarNode) -> bool:
@@ -103,7 +103,7 @@ class _Loader(_Base):  # type: ignore[misc]
         return node.value.lower() in _TRUE
 
     def construct_number(self, node: yaml.ScalarNode) -> float:
-        """Whole floats become integers, as in Go's JSON encoding."""
+        """Parse a number. Whole floats become integers, as in Go's JSON encoding."""
         try:
             found: float = (self.construct_yaml_int if node.tag == _INT else self.construct_yaml_float)(node)
         except ValueError:
