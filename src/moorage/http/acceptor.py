@@ -71,7 +71,10 @@ class Acceptor:
             task.add_done_callback(self._handshakes.discard)
 
     def _free_a_socket(self, limit: SocketLimit) -> None:
-        """Meanwhile, new connections wait in the kernel's queue, where they need no file descriptor."""
+        """Close an idle connection or else cancel the oldest TLS handshake, and pause accepting.
+
+        Meanwhile, new connections wait in the kernel's queue, where they need no file descriptor.
+        """
         if not limit.close_one() and self._tls is not None and self._handshakes:
             next(iter(self._handshakes)).cancel()
         self._pause(_FULL_DELAY)

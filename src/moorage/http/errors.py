@@ -77,7 +77,10 @@ def translate_errors() -> Iterator[None]:
 
 
 def _os_reason(error: aiohttp.ClientConnectorError) -> str:
-    """asyncio replaces the system's message with `Connect call failed` and the repr of each address."""
+    """Return a readable reason for a failed connection.
+
+    asyncio replaces the system's message with `Connect call failed` and the repr of each address.
+    """
     reason = error.strerror or str(error.os_error)
     if "Connect call failed" in reason:
         return os.strerror(error.errno) if error.errno else "none of its addresses accepts connections"

@@ -81,7 +81,7 @@ class SystemResolver(AbstractResolver):
         return await result
 
     async def close(self) -> None:
-        """There is nothing to release."""
+        """Do nothing, because there is nothing to release."""
 
 
 def _getaddrinfo(host: str, port: int, family: socket.AddressFamily) -> list[ResolveResult]:

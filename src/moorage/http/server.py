@@ -286,7 +286,10 @@ def _plain_error(status: int) -> web.Response:
 
 
 async def create_server(protocol: Callable[[], asyncio.Protocol], **options: Any) -> asyncio.Server:
-    """Like `loop.create_server`, which leaks its listening socket if it is cancelled just before returning."""
+    """Create a server like `loop.create_server`, but close it if its start is cancelled.
+
+    `loop.create_server` itself leaks its listening socket if it is cancelled just before returning.
+    """
     server: asyncio.Server = await asyncio.get_running_loop().create_server(protocol, start_serving=False, **options)
     try:
         await server.start_serving()

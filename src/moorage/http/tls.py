@@ -14,7 +14,7 @@ from moorage.files import MEDIUM_FILE, check_size
 
 
 def client_context(*, cafile: str | Path | None = None, cadata: str | None = None) -> ssl.SSLContext:
-    """Trust the given CAs, or else the system's."""
+    """Build a client TLS context that trusts the given CAs, or else the system's."""
     if cafile:
         check_size(Path(cafile), MEDIUM_FILE)
     return apply_policy(ssl.create_default_context(cafile=cafile, cadata=cadata))
