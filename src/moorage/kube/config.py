@@ -217,7 +217,10 @@ def _tls(cluster: Mapping[str, Any], user: Mapping[str, Any]) -> Tls:
 
 
 def _pem(entry: Mapping[str, Any], name: str) -> str:
-    """`NAME-data` (base64) wins over the file `NAME`. Text around the PEM blocks is dropped: Python wants ASCII."""
+    """Return a PEM value of a kubeconfig entry, or "".
+
+    `NAME-data` (base64) wins over the file `NAME`. Text around the PEM blocks is dropped, because Python wants ASCII.
+    """
     if inline := entry.get(f"{name}-data"):
         try:
             content = base64.b64decode("".join(str(inline).split()), validate=True)

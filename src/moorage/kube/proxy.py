@@ -49,7 +49,10 @@ def _is_direct(server: str, no_proxy: str) -> bool:
 
 
 def _matches(entry: str, host: str, port: int) -> bool:
-    """`example.com` matches itself and its subdomains, and `.example.com` only its subdomains."""
+    """Whether a NO_PROXY entry matches this host and port.
+
+    `example.com` matches itself and its subdomains, and `.example.com` only its subdomains.
+    """
     if entry == "*" or _within(host, entry):
         return True
     name, colon, number = entry.rpartition(":")
