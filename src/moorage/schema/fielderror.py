@@ -84,7 +84,10 @@ def go_json(value: Any, *, sort_keys: bool = False) -> str:
 
 
 def _float(value: float) -> str:
-    """As Go's `%v`: the shortest digits, an exponent of two digits below 1e-4 and from 1e21 (1e6 when not whole)."""
+    """Format a float like Go's `%v`.
+
+    That uses the shortest digits, and an exponent of two digits below 1e-4 and from 1e21 (1e6 when not whole).
+    """
     text = repr(value)
     exponent = math.floor(math.log10(abs(value))) if value and math.isfinite(value) else 0
     if -5 < exponent < 21:

@@ -46,7 +46,7 @@ _LONG_NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0
 
 
 def is_date_time(text: str) -> bool:
-    """RFC 3339 date and time."""
+    """Whether the text is an RFC 3339 date and time."""
     found = _DATE_TIME.fullmatch(text)
     if found is None:
         return False
@@ -59,7 +59,7 @@ def is_date_time(text: str) -> bool:
 
 
 def is_date(text: str) -> bool:
-    """RFC 3339 full date."""
+    """Whether the text is an RFC 3339 full date."""
     try:
         date.fromisoformat(text)
     except ValueError:
@@ -68,17 +68,17 @@ def is_date(text: str) -> bool:
 
 
 def is_byte(text: str) -> bool:
-    """Base64 with padding, not empty."""
+    """Whether the text is base64 with padding, and not empty."""
     return _BASE64.fullmatch(text) is not None
 
 
 def is_duration(text: str) -> bool:
-    """A Go duration, or any string containing an amount and a unit, such as `2 days`."""
+    """Whether the text is a Go duration, or contains an amount and a unit, such as `2 days`."""
     return bool(_DURATION.fullmatch(text)) or bool(_AMOUNT.search(text.lower()))
 
 
 def is_uri(text: str) -> bool:
-    """An absolute URI or absolute path, as accepted by Go's ParseRequestURI."""
+    """Whether the text is an absolute URI or absolute path, as accepted by Go's ParseRequestURI."""
     if not text or any(ord(char) <= 0x20 or ord(char) == 0x7F for char in text):
         return False
     if re.search(r"%(?![0-9A-Fa-f]{2})", text):
@@ -93,7 +93,7 @@ def is_uri(text: str) -> bool:
 
 
 def is_hostname(text: str) -> bool:
-    """One label, or labels that end in a top-level domain of letters; symbols count as letters."""
+    """Whether the text is one label, or labels that end in a top-level domain of letters. Symbols count as letters."""
     text = "".join("a" if unicodedata.category(char)[0] == "S" else char for char in text)
     return _HOST.fullmatch(text) is not None and all(len(label) <= 63 for label in text.split("."))
 
@@ -107,7 +107,7 @@ def is_ipv6(text: str) -> bool:
 
 
 def _is_address(text: str) -> bool:
-    """Like kube-apiserver, accept leading zeros in IPv4 octets."""
+    """Whether the text is an IP address. Like kube-apiserver, this accepts leading zeros in IPv4 octets."""
     try:
         ipaddress.ip_address(text if ":" in text else _LEADING_ZERO.sub(r"\1", text))
     except ValueError:
@@ -150,7 +150,7 @@ MICRO_TIME: Final = "io.k8s.MicroTime"
 
 
 def is_quantity(text: str) -> bool:
-    """An amount such as `100m` or `1Gi`."""
+    """Whether the text is an amount such as `100m` or `1Gi`."""
     try:
         parse_quantity(text)
     except ValueError:

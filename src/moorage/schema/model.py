@@ -120,13 +120,13 @@ class Model(BaseModel):
     def model_dump(
         self, *, by_alias: bool | None = False, exclude_unset: bool = False, exclude_none: bool = False, **options: Any
     ) -> JsonObject:
-        """Like pydantic's, but in JSON mode by default, so that tuples become lists."""
+        """Serialize the model like pydantic, but in JSON mode by default, so that tuples become lists."""
         options.setdefault("mode", "json")
         return super().model_dump(by_alias=by_alias, exclude_unset=exclude_unset, exclude_none=exclude_none, **options)
 
     @classmethod
     def model_validate(cls, wire: Any, **options: Any) -> Self:  # type: ignore[override]
-        """Like pydantic's, with the parameter name that earlier releases had."""
+        """Parse `wire` like pydantic, with the parameter name that earlier releases had."""
         return super().model_validate(wire, **options)
 
     def __setattr__(self, name: str, value: Any) -> None:

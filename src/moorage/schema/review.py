@@ -133,7 +133,10 @@ class Admission:
 
 
 def _newly_masked(review: Review) -> list[FieldError]:
-    """This is no part of `validate`, because a resource that already has such text must keep being reconciled."""
+    """Refuse the spec fields with masked text, unless the stored object already has such text there.
+
+    This is not part of `validate`, because a resource that already has such text must keep being reconciled.
+    """
     paths = masked_fields({"spec": review.object.get("spec")})
     stored = masked_fields(review.old) if paths and review.old else ()
     return [forbidden(path, MASKED) for path in paths if path not in stored]

@@ -32,7 +32,7 @@ class Structural:
 
     @classmethod
     def by(cls, compiler: Compiler, schema: JsonObject) -> Structural:
-        """Like `compile`, for one of several schemas that share a compiler."""
+        """Compile a schema with a compiler that several schemas share."""
         return cls(compiler.compile(schema))
 
     def prune(self, obj: JsonObject) -> list[str]:

@@ -17,7 +17,10 @@ _LITERAL: Final = re.compile(r"\"(?:\\.|[^\"\\])*\"|'(?:\\.|[^'\\])*'")
 
 
 def _prefix(check: Callable[[str], list[str]]) -> Callable[[str], list[str]]:
-    """A name prefix may end in a dash, because a suffix will follow."""
+    """Turn a check of names into a check of name prefixes.
+
+    A name prefix may end in a dash, because a suffix will follow.
+    """
     return lambda text: check(text[:-1] + "a" if len(text) > 1 and text.endswith("-") else text)
 
 

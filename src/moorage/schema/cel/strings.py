@@ -83,7 +83,7 @@ def _compiled(pattern: str) -> Pattern:
 
 
 def _format(template: str, values: list[Any]) -> str:
-    """`'%s is %d'.format([a, b])`."""
+    """Implement CEL's `format`, as in `'%s is %d'.format([a, b])`."""
     rest = iter(values)
 
     def one(found: re.Match[str]) -> str:

@@ -83,7 +83,9 @@ def _mark_atomic(schema: JsonObject) -> None:
 
 
 def _default_to_not_observed(status: JsonObject) -> None:
-    """kstatus, which Helm and Flux use, takes a resource without `status.observedGeneration` for a healthy one.
+    """Give `status.observedGeneration` a default that means "not observed yet".
+
+    kstatus, which Helm and Flux use, takes a resource without `status.observedGeneration` for a healthy one.
 
     The field has its own default, because the status that a previous operator wrote may lack it.
     """
@@ -180,7 +182,10 @@ def _is_model(annotation: Any) -> bool:
 
 
 def _alternatives_schema(members: Sequence[Any]) -> JsonObject:
-    """A structural schema has no unions, so the field is untyped. Admission must check its rules and unknown keys."""
+    """Build the schema of a field that accepts several types.
+
+    A structural schema has no unions, so the field is untyped. Admission must check its rules and unknown keys.
+    """
     schema: JsonObject = {"x-kubernetes-preserve-unknown-fields": True}
     for model in filter(_is_model, members):
         schema["properties"] = _without_rules(schema_of(model)["properties"])
@@ -188,7 +193,7 @@ def _alternatives_schema(members: Sequence[Any]) -> JsonObject:
 
 
 def _without_rules(node: Any) -> Any:
-    """CEL cannot see below an untyped field."""
+    """Return a schema without its CEL rules, because CEL cannot see below an untyped field."""
     if not isinstance(node, dict):
         return node
     return {key: _without_rules(value) for key, value in node.items() if key != "x-kubernetes-validations"}

@@ -254,7 +254,10 @@ def _junctor_errors(at: _At) -> Iterator[FieldError]:
 
 
 def _inside_errors(at: _At) -> Iterator[FieldError]:
-    """A schema inside allOf, anyOf, oneOf or not may only constrain values."""
+    """Refuse the keywords that are forbidden inside `allOf`, `anyOf`, `oneOf` and `not`.
+
+    A schema there may only constrain values.
+    """
     for name, text in _NOT_IN_JUNCTOR:
         if at.schema.get(name):
             yield forbidden(f"{at.path}.{name}", text)

@@ -59,7 +59,7 @@ def _strategies(node: TypeNode) -> Sequence[str]:
 
 
 def _merge_map(node: TypeNode, old: JsonObject, patch: JsonObject) -> JsonObject:
-    """Maps merge field by field; null removes a field."""
+    """Merge a patch into a map field by field. A null removes its field."""
     directive = patch.get(_DIRECTIVE)
     if directive == "delete":
         return {}
