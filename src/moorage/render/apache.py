@@ -89,6 +89,6 @@ def _checked(name: str, value: str) -> str:
 
 
 def _quoted(value: str) -> str:
-    """Inside double quotes, httpd unescapes only backslashes and quotes."""
+    """Quote a value for httpd, which unescapes only backslashes and quotes inside double quotes."""
     escaped = value.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'

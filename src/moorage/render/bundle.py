@@ -35,7 +35,7 @@ class Bundle:
         return {**self._manifest("Secret", namespace, owner, labels), "type": "Opaque", "data": data}
 
     def config_map(self, namespace: str, owner: Ref, labels: Mapping[str, str]) -> JsonObject:
-        """Files that are not UTF-8 go into binaryData."""
+        """Build the ConfigMap of these files. Those that are not UTF-8 go into binaryData."""
         text: dict[str, str] = {}
         binary: dict[str, str] = {}
         for key in sorted(self.data):

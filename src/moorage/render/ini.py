@@ -46,7 +46,7 @@ def _section(name: str, keys: IniSection) -> str:
 
 @lru_cache(maxsize=1024)
 def _is_name(name: str) -> bool:
-    """Names are cached because they repeat. Values are not, because they may be secrets."""
+    # Names are cached because they repeat. Values are not, because they may be secrets.
     return _NAME.fullmatch(name) is not None
 
 
