@@ -36,7 +36,7 @@ def read_limited(source: Path | BinaryIO, limit: int) -> bytes:
 
 
 def read_limited_text(path: Path, limit: int) -> str:
-    """Like `read_limited`, for UTF-8 with any line endings and an optional byte order mark."""
+    """Read a file like `read_limited`, and decode it as UTF-8 with any line endings and an optional byte order mark."""
     return read_limited(path, limit).decode("utf-8-sig").replace("\r\n", "\n").replace("\r", "\n")
 
 
@@ -47,7 +47,7 @@ def check_size(path: Path, limit: int) -> None:
 
 
 def read_failure(error: OSError) -> str:
-    """The reason, for the middle of a sentence."""
+    """Return the reason why a file could not be read, worded for the middle of a sentence."""
     reason = error.strerror or "cannot be read"
     return reason[0].lower() + reason[1:]
 
