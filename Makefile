@@ -34,7 +34,10 @@ NODE := $(if $(shell command -v npm),,npm)
 SIMPLESAMLPHP := php-cgi php-cli php-xml php-mbstring simplesamlphp
 LEMONLDAP := liblemonldap-ng-portal-perl libplack-perl libgd-securityimage-perl libio-string-perl libcrypt-openssl-bignum-perl libimage-magick-perl libstring-random-perl libemail-sender-perl libmime-tools-perl
 TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(UWSGI) $(CEPH_SERVERS) $(SAMBA) $(NODE) $(SIMPLESAMLPHP)
-DEMO := $(if $(EXISTING),existing,$(if $(HORIZON),horizon,$(if $(HEAT),heat,$(if $(GLANCE),glance,$(if $(POCKETID),pocketid,$(if $(FEDERATION),federation,$(if $(DELEGATION),delegation,$(if $(CINDER),cinder,ldap))))))))
+# Without DEMO=NAME, the first of these variables that is set chooses the demo.
+DEMO_VARIABLES := EXISTING:existing HORIZON:horizon HEAT:heat GLANCE:glance POCKETID:pocketid FEDERATION:federation DELEGATION:delegation CINDER:cinder
+demo_if_set = $(if $($(word 1,$1)),$(word 2,$1))
+DEMO := $(firstword $(foreach row,$(DEMO_VARIABLES),$(call demo_if_set,$(subst :, ,$(row)))) ldap)
 DEMO_PACKAGES_ldap := $(PODS) slapd
 DEMO_PACKAGES_active-directory := $(PODS) $(if $(filter 389,$(DIRECTORY)),$(DIRSRV),$(SAMBA))
 DEMO_PACKAGES_cinder := $(PODS) $(if $(CEPH),,$(CEPH_SERVERS))
@@ -50,7 +53,7 @@ DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers contract acceptance record cluster kolla images soak mutants pythons check bench docs generate cases lock clean debian
+.PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers guards contract acceptance record cluster kolla images soak mutants pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -96,6 +99,10 @@ servers: .venv/.ready  ## run e2e, conformance and the README on the installed w
 	@$(PY) tools/testbeds/conformance.py
 	@$(PY) tools/testbeds/keycloak.py
 	@$(PYTEST) -m "(e2e or conformance) and not record and not soak and not acceptance" $(or $(TESTS),--with-installed $(FURTHER_INSTALLATIONS:%=--ignore=tests/installed/test_%.py) tests)
+
+guards: .venv/.ready  ## test each of Cinder's patches on its real code, and with that patch turned off (needs root; not in CI)
+	@$(APT) $(PODS) $(CEPH_SERVERS)
+	@$(PY) -m pytest $(or $(TESTS),tests/e2e/cinder/test_guards.py)
 
 contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (environment: POCKETID_URL, POCKETID_API_KEY_FILE)
 	@echo "These tests create and delete users, groups, clients and APIs on the server at POCKETID_URL."
@@ -144,6 +151,7 @@ check: .venv/.ready  ## check formatting, lint, types, import layers and generat
 	@.venv/bin/ruff check --quiet . && echo "lint: ok"
 	@.venv/bin/mypy --no-error-summary && echo "types: ok"
 	@.venv/bin/lint-imports >.venv/imports.log 2>&1 || { cat .venv/imports.log; exit 1; } && echo "import contract: ok"
+	@$(PY) tools/pure_modules.py && echo "pure modules: ok"
 	@$(PY) tools/generators/generate.py --check && echo "generated files: ok"
 	@$(PY) tools/cases.py --check && echo "case ids: ok"
 

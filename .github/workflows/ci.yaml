@@ -1,4 +1,4 @@
-# The hosted workflow. The real-server suites need Debian 12 and root, so they run through .ci/run instead.
+# The hosted workflow. It runs the local tests and one real login. .ci/run has the other real-server suites.
 name: CI
 
 on:
@@ -18,17 +18,46 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - run: make check test SLOW=1
+
+  login:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    container:
+      image: debian:12
+      options: --privileged --init # pods need namespaces and mounts
+    steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - name: Log in to a real Keystone as a user of a real directory
+        run: make demo
+
+  cinder-guards:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container:
+      image: debian:12
+      options: --privileged --init # pods need namespaces and mounts
+    steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - name: Test each patch on Cinder's real code, and with that patch turned off
+        run: make guards
 
   newest-dependencies:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - name: Audit the locked dependencies of the operator's image
@@ -39,7 +68,7 @@ jobs:
 
   release:
     if: github.event_name == 'push' && github.ref_type == 'tag'
-    needs: test
+    needs: [test, login]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -48,7 +77,7 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - name: Choose the registry

@@ -8,10 +8,18 @@ from pathlib import Path
 import pytest
 from tests.conformance import verdicts
 from tests.conformance.play import Target
-from tests.conformance.verdicts import FOLDERS, AdmissionServer, name_of
+from tests.conformance.verdicts import FOLDERS, AdmissionServer, Verdict, name_of
 from tests.keystone.folders import plain
 
 BY_NAME = [name_of(folder) for folder in FOLDERS]
+
+
+def recorded_verdict(folder: Path) -> Verdict:
+    """Skip a new case, because recording it compiles kube-apiserver. `make acceptance` requires every recording."""
+    verdict = verdicts.recorded().get(name_of(folder))
+    if verdict is None:
+        pytest.skip(f"{name_of(folder)} has not been recorded; run `make record` before the release")
+    return verdict
 
 
 @pytest.fixture(scope="module")
@@ -30,8 +38,7 @@ def real_admission(real: Target) -> Iterator[AdmissionServer]:
 @pytest.mark.parametrize("folder", FOLDERS, ids=BY_NAME)
 def test_embedded_server_gives_the_recorded_verdict(folder: Path, embedded_admission: AdmissionServer) -> None:
     """The verdict, status and field paths match the real server's."""
-    expected = verdicts.recorded().get(name_of(folder))
-    assert expected, f"{name_of(folder)} has never been recorded; run `make record`"
+    expected = recorded_verdict(folder)
     found = embedded_admission.submit(folder)
     assert (found.status, found.fields) == (expected.status, expected.fields), (found.message, expected.message)
 
@@ -39,11 +46,16 @@ def test_embedded_server_gives_the_recorded_verdict(folder: Path, embedded_admis
 @pytest.mark.parametrize("folder", FOLDERS, ids=BY_NAME)
 def test_recording_matches_the_golden_verdict(folder: Path) -> None:
     """The real server's verdict matches the case's `want`, field by field."""
-    expected = verdicts.recorded()[name_of(folder)]
+    expected = recorded_verdict(folder)
     want = plain(folder / "want" / "verdict.yaml")
     assert (expected.status >= 300) == bool(want["errors"]), expected.message
     paths = {error.split(": ", 1)[0] for error in want["errors"]}
     assert {field for field in expected.fields if field != "<nil>"} <= paths | {""}, expected.message
+
+
+@pytest.mark.acceptance
+def test_every_case_is_recorded() -> None:
+    assert sorted(set(BY_NAME) - verdicts.recorded().keys()) == []
 
 
 @pytest.mark.conformance

@@ -11,6 +11,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import json_lines
+
 DATA = Path(__file__).parents[2] / "src/moorage/apiserver/data"
 SERVED: dict[str, tuple[str, ...]] = {
     "v1": (
@@ -99,9 +101,9 @@ def mark_free_form(schemas: dict[str, Any]) -> dict[str, Any]:
     return schemas
 
 
-def write(name: str, value: Any) -> None:
+def write(name: str, value: Any, depth: int = 2) -> None:
     DATA.mkdir(exist_ok=True)
-    (DATA / name).write_text(json.dumps(value, separators=(",", ":"), sort_keys=True) + "\n")
+    (DATA / name).write_text(json_lines.dumps(value, depth))
 
 
 def main(records: Path) -> None:
@@ -110,7 +112,7 @@ def main(records: Path) -> None:
     tables = json.loads((records / "tables.json").read_text())
     kept = {version: [row for row in resources[version] if row["name"] in names] for version, names in SERVED.items()}
     write("resources.json", kept)
-    write("../../schema/patch/schemas.json", mark_free_form(closure(schemas, roots_of(schemas, kept))))
+    write("../../schema/patch/schemas.json", mark_free_form(closure(schemas, roots_of(schemas, kept))), depth=1)
     names = {f"{version}/{name}" for version, found in SERVED.items() for name in found}
     write("tables.json", {name: rows for name, rows in tables.items() if name in names})
 

@@ -18,6 +18,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
+import json_lines
 from keystoneauth1 import loading  # from the service's environment
 from oslo_config import generator, types
 
@@ -132,7 +133,7 @@ def describe(type_: Any) -> dict[str, Any]:
 
 def write(path: Path, content: dict[str, Any]) -> None:
     stored = json.loads(path.read_text()) if path.exists() else {}
-    path.write_text(json.dumps(stored | content, sort_keys=True, default=sorted))
+    path.write_text(json_lines.dumps(stored | content, depth=3))
 
 
 def add_policy_names(service: str) -> None:
@@ -142,7 +143,7 @@ def add_policy_names(service: str) -> None:
 
     path = FOLDERS[service] / "policy_names.json"
     stored = json.loads(path.read_text()) if path.exists() else []
-    path.write_text(json.dumps(sorted({*stored, *found}), indent=0) + "\n")
+    path.write_text(json_lines.dumps(sorted({*stored, *found})))
 
 
 def main() -> None:

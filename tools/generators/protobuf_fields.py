@@ -6,11 +6,12 @@ k8s.io/apimachinery. Only field numbers, JSON names and optionality are taken, f
 
 from __future__ import annotations
 
-import json
 import re
 import sys
 from pathlib import Path
 from typing import Any
+
+import json_lines
 
 DATA = Path(__file__).parents[2] / "src/moorage/apiserver/data"
 VERSION = "v0.36.3"
@@ -111,8 +112,7 @@ def main(cache: Path) -> None:
             continue
         found[qualified_name] = fields(packages, *qualified_name.split("."))
         queue += [part for row in found[qualified_name].values() for part in re.findall(r"m:([\w.]+)", row[1])]
-    text = json.dumps(dict(sorted(found.items())), separators=(",", ":"))
-    (DATA / "protobuf.json").write_text(text + "\n")
+    (DATA / "protobuf.json").write_text(json_lines.dumps(found))
 
 
 if __name__ == "__main__":

@@ -159,11 +159,8 @@ def go_type(value: Any) -> str:
 
 
 def _parse_yaml(body: bytes, duplicates: Duplicates) -> Any:
-    from moorage.core import yamljson
     from moorage.core.yamltext import Unreadable, load
 
-    if (sent := yamljson.plain(body)) is not None:  # fast path: most apply requests send JSON
-        return sent
     try:
         return load(body, duplicates.yaml_messages)
     except Unreadable as error:
