@@ -95,7 +95,7 @@ async def _run(options: RunOptions) -> None:
 
 
 def _connection(options: RunOptions) -> Connection:
-    """Prefer an explicit kubeconfig, then the pod's ServiceAccount, then kubectl's default."""
+    """Load the connection from an explicit kubeconfig, else the pod's ServiceAccount, else kubectl's default."""
     named = options.kubeconfig or options.context or os.environ.get("KUBECONFIG")
     if not named and os.environ.get("KUBERNETES_SERVICE_HOST"):
         return in_cluster()

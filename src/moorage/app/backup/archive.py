@@ -145,7 +145,10 @@ def _check_header(header: Any, name: str) -> None:
 
 
 def _problem(entry: tarfile.TarInfo, seen: dict[str, bool]) -> str:
-    """Say why an entry must not be extracted. `seen` tells of each earlier entry whether it is a directory."""
+    """Return why an entry must not be extracted, or "" if it is safe.
+
+    `seen` maps the name of each earlier entry to whether it is a directory.
+    """
     parts = entry.name.split("/")
     if any(part in ("", ".", "..") or "\0" in part or len(part) > _MAX_NAME for part in parts):
         return "is not a plain relative path"

@@ -100,7 +100,10 @@ class _Copy:
             self._add_volumes()
 
     def _add_volumes(self) -> None:
-        """Walk by descriptor and never follow links, because pods control these directories."""
+        """Add the volumes' directories, files and links to the archive.
+
+        The walk uses descriptors and never follows links, because pods control these directories.
+        """
         root = (self.data / "volumes").resolve()
         for folder, folders, files, directory_fd in os.fwalk(root, onerror=_raise):
             place = Path("volumes") / Path(folder).relative_to(root)

@@ -83,7 +83,10 @@ def _require_running(target: Target) -> None:
 
 
 def _export_hint(target: Target) -> str:
-    """A new shell uses `~/.kube/config` again, although the user may mean their machine."""
+    """Return a hint to export the default machine's kubeconfig, or "" if there is none or the user chose a server.
+
+    A new shell uses `~/.kube/config` again, although the user may mean their machine.
+    """
     was_chosen = target.kubeconfig or target.context or os.environ.get("KUBECONFIG")
     kubeconfig = f"{DEFAULT_DATA}/kubeconfig"
     if was_chosen or not os.path.exists(os.path.expanduser(kubeconfig)):
@@ -93,7 +96,7 @@ def _export_hint(target: Target) -> str:
 
 
 def kind_named(name: str) -> Kind[Any]:
-    """Like `moorage_resource_named`, but load the kind's model."""
+    """Return the Moorage kind with this name. Unlike `moorage_resource_named`, this loads the kind's model."""
     from moorage.app.systems import SYSTEMS
 
     kind = moorage_resource_named(name).kind

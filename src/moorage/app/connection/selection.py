@@ -64,7 +64,7 @@ class Selection:
     async def one(
         self, client: Client, namespace: str, *, kinds: Collection[str] | None = None, search: bool = False
     ) -> Named:
-        """Like `resolve`, but raise InputError if the manifests have several such objects."""
+        """Resolve the selection to one object. Unlike `resolve`, raise InputError if the manifests have several."""
         first, *others = found = await self.resolve(client, namespace, kinds=kinds, search=search)
         if others:
             labels = ", ".join(item.label for item in found)

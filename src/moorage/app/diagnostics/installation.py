@@ -81,7 +81,10 @@ def _schemas(crd: JsonObject) -> JsonObject:
 
 
 def _normalized(value: Any) -> Any:
-    """kube-apiserver omits empty values, and stores bounds as floats."""
+    """Drop empty values and convert integers to floats, at any depth.
+
+    This allows a comparison with stored objects: kube-apiserver omits empty values, and stores bounds as floats.
+    """
     match value:
         case dict():
             return {key: kept for key, item in value.items() if (kept := _normalized(item))}
@@ -102,7 +105,10 @@ async def _operator(client: Client) -> str:
 
 
 async def _webhook(client: Client) -> str:
-    """Have the API server call a mutating webhook, which it does before it validates the object."""
+    """Check that the API server can call a mutating webhook, with a dry run that creates an empty object.
+
+    The object may be invalid, because the API server calls the webhook before it validates the object.
+    """
     try:
         hooks = (await client.get(MUTATING_WEBHOOKS, Key("", CONFIGURATION))).get("webhooks") or ()
     except NotFound:

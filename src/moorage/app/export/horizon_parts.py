@@ -74,7 +74,7 @@ def settings(logins: Logins) -> str:
 
 
 def _literal(value: str | list[str] | list[tuple[str, str]]) -> str:
-    """Escape braces too, because some tools render the file as a template."""
+    """Format a value as a Python literal. Escape braces too, because some tools render the file as a template."""
     return ascii(value).replace("{", r"\x7b")
 
 

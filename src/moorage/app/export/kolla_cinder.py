@@ -64,7 +64,10 @@ def layout(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
 
 
 def own_list_steps(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Step]:
-    """The site's own enabled_backends replaces the list that kolla-ansible builds from its variables."""
+    """Yield a step for each of the site's enabled_backends lists that lacks an exported backend.
+
+    The site's own enabled_backends replaces the list that kolla-ansible builds from its variables.
+    """
     for enabled in current.backend_lists:
         if missing := ",".join(backend.name for backend in backends if backend.name not in names_in(enabled)):
             yield Step(f"Add `{missing}` to enabled_backends at {enabled.place}, which replaces kolla-ansible's list.")
@@ -199,7 +202,10 @@ def _other_ceph_user(current: Deployment) -> Value | None:
 
 
 def _first_ceph_variables(first: CephFiles, current: Deployment) -> JsonObject:
-    """With cinder_backend_ceph, the roles need a keyring for Nova, and one for backups whatever their driver."""
+    """Return the additional variables for a cloud's first Ceph backend.
+
+    With cinder_backend_ceph, the roles need a keyring for Nova, and one for backups whatever their driver.
+    """
     rbd = first.rbd
     backup = {"cluster": rbd.cluster_name, "user": rbd.user, "pool": "{{ ceph_cinder_backup_pool_name }}"}
     shared = {} if _other_ceph_user(current) else {"ceph_cluster": rbd.cluster_name, "ceph_cinder_user": rbd.user}
@@ -241,7 +247,10 @@ def nova_keyring(pools: Sequence[CephFiles], current: Deployment, added: JsonObj
 
 
 def libvirt_steps(backends: Sequence[VolumeBackend], current: Deployment, added: JsonObject) -> Iterator[Step]:
-    """Only a backend that cannot use kolla-ansible's own secret needs another one."""
+    """Yield the steps that define libvirt secrets for the Ceph backends.
+
+    Only a backend that cannot use kolla-ansible's own secret needs another one.
+    """
     for backend in backends:
         if not isinstance(files := backend.storage, CephFiles):
             continue
@@ -257,7 +266,10 @@ def libvirt_steps(backends: Sequence[VolumeBackend], current: Deployment, added:
 
 
 def other_users(pools: Sequence[CephFiles], current: Deployment) -> Output:
-    """Before 2025.1, the roles name every keyring after ceph_cinder_user and ceph_cinder_backup_user."""
+    """Require kolla-ansible 2025.1 for a first Ceph backend, or for one with another user than ceph_cinder_user.
+
+    Before 2025.1, the roles name every keyring after ceph_cinder_user and ceph_cinder_backup_user.
+    """
     feature = "a first Ceph backend, or one with another user than ceph_cinder_user,"
     user = current.variable("ceph_cinder_user").text("cinder")
     if not has_ceph(current) or any(pool.rbd.user != user for pool in pools):

@@ -23,7 +23,10 @@ def copied(name: str, text: str, *, secret: bool) -> File:
 
 
 def merged(name: str, template: bytes, current: Deployment) -> File:
-    """If the cloud has such a file, ours is outside `config`, so that copying that tree replaces nothing."""
+    """Return a file that the user must merge with any existing file of that name.
+
+    If the cloud has such a file, ours is outside `config`, so that copying that tree replaces nothing.
+    """
     existing = current.file(name)
     if existing and existing.text.encode() != template:
         return File(f"add-to-{existing.path.name}", template, f"Merge into {CONFIG}/{name}.")

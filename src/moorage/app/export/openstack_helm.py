@@ -138,7 +138,10 @@ def _abandoned_domain_files(current: Deployment) -> Output:
 
 
 def _mounts_in_use(current: Deployment, mounts: Sequence[JsonObject]) -> Output:
-    """A file cannot be mounted inside a folder that is a Secret's volume, either."""
+    """Yield a conflict for each existing mount at the path of a new mount, or at its parent folder.
+
+    The parent counts because a file cannot be mounted inside a folder that is a Secret's volume.
+    """
     paths = {item["mountPath"] for item in mounts}
     folders = {path.rpartition("/")[0] for path in paths}
     yield from conflicts.mounts_in_use(current, paths | folders, "project Moorage's Secret into that volume instead")
@@ -166,5 +169,8 @@ def _cinder(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
 
 
 def _restart_trigger(secrets: list[JsonObject]) -> JsonObject:
-    """The charts restart pods only when their own configuration changes. The services ignore this section."""
+    """Return a configuration section that changes with the Secrets, so that the pods restart.
+
+    The charts restart pods only when their own configuration changes. The services ignore this section.
+    """
     return {"moorage_export": {"revision": revision(secrets)}}

@@ -42,7 +42,10 @@ def kolla_clean_up(domain: str, current: Deployment) -> str:
 
 
 def steps(cloud: Cloud, layout: str, out: Path, recorded: Iterable[str]) -> Iterator[Step]:
-    """`recorded` are the files of the last export into `out`."""
+    """Yield a removal step for each domain that was exported before and is no longer declared.
+
+    `recorded` are the files of the last export into `out`.
+    """
     declared = {domain.name for domain in cloud.identity.domains} if cloud.identity else set()
     for name in recorded:
         for domain, removal in _exported(out / name, layout, cloud.current):

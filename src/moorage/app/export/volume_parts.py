@@ -15,7 +15,10 @@ NAS_INSECURE: Final = {"nas_secure_file_operations": "false", "nas_secure_file_p
 
 
 def ceph_config_name(backend: VolumeBackend) -> str:
-    """The name differs from the cluster's, so that the file never replaces the cloud's own ceph.conf."""
+    """Return the name of a backend's Ceph configuration file.
+
+    The name differs from the cluster's, so that the file never replaces the cloud's own ceph.conf.
+    """
     return f"moorage-{backend.name}.conf"
 
 

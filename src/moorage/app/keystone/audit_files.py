@@ -10,7 +10,10 @@ from moorage.keystone.audit.snapshot import Conf
 
 
 def keystone_conf(deployment: Deployment) -> Conf | None:
-    """Leave out the files of other services, which have options of the same names."""
+    """Read the options of keystone.conf and its overrides, or return None if there are none.
+
+    The files of other services are left out, because they have options of the same names.
+    """
     keystone = Deployment()
     for pattern in ("global.conf", "keystone.conf", "keystone.conf.d/*"):
         for source in deployment.sources:
@@ -33,7 +36,7 @@ def keystone_conf(deployment: Deployment) -> Conf | None:
 
 
 def domain_sources(deployment: Deployment) -> list[Source]:
-    """Include each host's copy of a domain file, and the files in Secrets."""
+    """List the domain files, including each host's copy and the files in Secrets."""
     copies = [_rendered(deployment, source) for source in deployment.sources if source.domain]
     return [*copies, *deployment.domain_files.values()]
 
@@ -43,7 +46,7 @@ def _rendered(deployment: Deployment, source: Source) -> Source:
 
 
 def default_directory(conf: Conf | None) -> dict[str, JsonObject]:
-    """keystone.conf can itself configure a directory. Return it like a domain file, without its password."""
+    """Return the directory that keystone.conf itself configures, if any, like a domain file without its password."""
     config: JsonObject = {}
     for (section, name), value in conf.options.items() if conf else ():
         if section in ("identity", "ldap") and name != "password" and value is not None:

@@ -82,7 +82,10 @@ def _system_cas(current: Deployment) -> str:
 
 
 def _host_files(current: Deployment, snapshot: Snapshot, notes: list[str]) -> HostFiles:
-    """Keystone reads either its database or the domain files. Without keystone.conf, a stored configuration decides."""
+    """Collect the domain files, OIDC settings and authentication methods to import, and note what is skipped.
+
+    Keystone reads either its database or the domain files. Without keystone.conf, a stored configuration decides.
+    """
     switch = current.option("identity", "domain_configurations_from_database")
     is_known = switch.is_set or current.option("identity", "domain_specific_drivers_enabled").is_set
     uses_database = switch.is_true() if is_known or current.kolla else bool(snapshot.configs)

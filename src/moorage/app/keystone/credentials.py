@@ -169,7 +169,7 @@ async def _endpoint(client: Client, owner: Keystone | Cinder, notes: list[str]) 
 
 
 def is_on_one_machine(service: JsonObject) -> bool:
-    """Only one-machine mode has loopback ClusterIPs."""
+    """Whether a Service runs in one-machine mode, which is the only mode with loopback ClusterIPs."""
     try:
         return ip_address(service["spec"].get("clusterIP", "")).is_loopback
     except ValueError:

@@ -32,7 +32,10 @@ def save_credentials(path: Path, text: str) -> None:
 
 
 def _header(content: bytes) -> bytes:
-    """The checksum reveals any later edit, such as another entry."""
+    """Return the comment that marks a file as generated, with a checksum of its content.
+
+    The checksum reveals any later edit, such as another entry.
+    """
     return f"# Written by `moorage keystone credentials`, checksum {sha256(content).hexdigest()[:8]}\n".encode()
 
 
@@ -51,7 +54,10 @@ def _check_replaceable(path: Path) -> None:
 
 
 def _check_hides_nothing(path: Path) -> None:
-    """OpenStack clients read only the first file that they find, and start in the current folder."""
+    """Raise InputError if a file at this path could hide the one that OpenStack clients use now.
+
+    OpenStack clients read only the first file that they find, and start in the current folder.
+    """
     for search_path in (CONFIG_FILES, SECURE_FILES):
         names = {Path(file).name for file in search_path}
         in_use = next(filter(os.path.exists, search_path), None)

@@ -75,7 +75,10 @@ def domain_configs(sources: Sequence[Source]) -> dict[str, JsonObject]:
 
 
 def _in_folder(folder: Path, notes: list[str]) -> Iterator[Source]:
-    """Like Keystone, ignore subfolders. A mounted Secret repeats its files in one."""
+    """Yield the domain files in a folder, and note the other entries unless they are hidden.
+
+    Like Keystone, this ignores subfolders. A mounted Secret repeats its files in one.
+    """
     for path in sorted(folder.iterdir()):
         if DOMAIN_FILE.fullmatch(path.name):
             yield Source(str(path), path, manifest_files.text_of(str(path)))

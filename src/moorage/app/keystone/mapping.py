@@ -88,7 +88,10 @@ def _bare(text: str) -> tuple[Any, Any] | None:
 
 
 def _checked_rules(file: str, rules: Any, version: Any) -> KeystoneMapping:
-    """Without a declared version, assume the lowest that allows the rules. Schema 3.0 must be declared."""
+    """Validate mapping rules and return them with their schema version, or raise InputError.
+
+    Without a declared version, assume the lowest that allows the rules. Schema 3.0 must be declared.
+    """
     if version and str(version) not in ("1.0", "2.0", "3.0"):
         raise InputError(file, "schema_version is unknown", 'Write "1.0", "2.0" or "3.0"')
     why = fault(rules, schema_2=str(version) != "1.0", schema_3=str(version) == "3.0")

@@ -13,7 +13,10 @@ _RECORD = Path("node", "services")
 
 
 def claim_addresses(data: Path) -> Pool:
-    """A copy or a backup of a data directory has the same block as its original, which may have been moved aside."""
+    """Claim the data directory's block of Service addresses. If another machine has it, name that in the error.
+
+    A copy or a backup of a data directory has the same block as its original, which may have been moved aside.
+    """
     try:
         return claim(SERVICES, data / _RECORD, keep=True)
     except AddressesExhausted as error:

@@ -16,7 +16,10 @@ _CONTEXT = "moorage"
 
 
 def choose_kubeconfig(kubeconfig: str | None, context: str | None) -> str | None:
-    """Fall back to the running default machine, unless anything suggests that another server is meant."""
+    """Return the kubeconfig to use, or None for the usual lookup.
+
+    This falls back to the running default machine, unless anything suggests that another server is meant.
+    """
     if kubeconfig is not None or context is not None or os.environ.keys() & {"KUBECONFIG", "KUBERNETES_SERVICE_HOST"}:
         return kubeconfig
 

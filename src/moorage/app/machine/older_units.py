@@ -30,7 +30,10 @@ def inheritable(data: Path) -> Collection[str]:
 
 
 def inheritable_next(inherited: Remembered, named: Collection[str]) -> set[str]:
-    """Options that a restore dropped count, because the user is told to give them again."""
+    """Return the options that the unit may inherit at its next start, which excludes those that it names.
+
+    Options that a restore dropped count, because the user is told to give them again.
+    """
     return {"publish", *inherited.reused, *inherited.dropped}.difference(named)
 
 

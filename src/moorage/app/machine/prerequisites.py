@@ -60,13 +60,16 @@ class Prerequisite:
 
 
 def check_machine(data: Path | None = None) -> list[Prerequisite]:
-    """The prerequisites of `moorage up`. It builds images on demand, so this reserves space for only one."""
+    """Check the prerequisites of `moorage up`.
+
+    That command builds images on demand, so this reserves space for only one.
+    """
     missing = unbuilt([name for recipe in IMAGES for name in recipe.names])
     return _checks(missing, {}, min(len(missing), 1), data or Path.home(), _GIB // 4)
 
 
 def image_ages() -> Iterator[Prerequisite]:
-    """An old image still works, so these checks always pass."""
+    """Report the age of each built image. An old image still works, so these checks always pass."""
     for recipe in (load(offered.folder) for offered in IMAGES):
         if (age := image_age(recipe)) is not None:
             advice = "; for security updates, run `moorage up --refresh-images`" if age > _OLD_IMAGE else ""
@@ -99,7 +102,7 @@ def install_command(checks: Sequence[Prerequisite]) -> str:
 
 
 def describe_missing(checks: Sequence[Prerequisite]) -> str:
-    """A line per failed check, then the install command. Empty if all passed."""
+    """Describe each failed check on one line, followed by the install command. Return "" if all passed."""
     lines = [f"  {item.name}: {item.detail}{f'. {item.fix}' if item.fix else ''}" for item in checks if not item.ok]
     if command := install_command(checks):
         lines += ["Install the packages with:", f"  {command}"]
@@ -112,7 +115,10 @@ def require_demo(demo: str, *, ceph_20: bool = False) -> None:
 
 
 def warn_about_machine(data: Path) -> None:
-    """Only warn, because the API server, the controllers and cached images may be all that the user needs."""
+    """Print a warning if a prerequisite of pods is missing.
+
+    This only warns, because the API server, the controllers and cached images may be all that the user needs.
+    """
     if missing := ", ".join(dict.fromkeys(check.name for check in check_machine(data) if not check.ok)):
         sys.stderr.write(
             f"warning: pods may not start; see `moorage doctor` about: {missing}. An existing cloud needs no pods\n"

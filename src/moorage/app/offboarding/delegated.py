@@ -49,7 +49,10 @@ def _access(kind: Kind, grant: JsonObject) -> Access:
 
 
 def workloads(inventory: Inventory) -> Iterator[Dependent]:
-    """A workload continues if another member has granted it roles too."""
+    """Yield the workloads to which the user has granted roles.
+
+    None is certain to stop, because a workload continues if another member has granted it roles too.
+    """
     for access in inventory.access:
         if access.details.get("granteeType") == "workload":
             project_id = access.details["projectId"]
@@ -63,7 +66,9 @@ def stack_credentials(inventory: Inventory) -> Counter[str]:
 
 
 def stacks(cloud: Cloud, inventory: Inventory) -> Iterator[Dependent]:
-    """Heat shows who created a stack, but not whose trust or grant it holds now.
+    """Yield the Heat stacks that may depend on the user's trusts or grants.
+
+    Heat shows who created a stack, but not whose trust or grant it holds now.
 
     If the user has more of those than stacks, they may have updated any stack of the project. If they have fewer,
     another member has taken over some of theirs.

@@ -109,7 +109,10 @@ class Offboarding:
             yield f"{account.label} has the roles of a bootstrap administrator. Check that no tool logs in with it"
 
     def _has_service(self, reader: Reader, type: str) -> bool:
-        """A token's catalog is no proof of absence, because it depends on the scope."""
+        """Whether the cloud has a service of this type, in the token's catalog or in Keystone's list of services.
+
+        A token's catalog is no proof of absence, because it depends on the scope.
+        """
         if self._region.get_endpoint(type):
             return True
         return any(item.get("enabled", True) for item in reader.items(f"{type} services", "/services", {"type": type}))
@@ -138,9 +141,10 @@ class Offboarding:
         return stacks
 
     def _disable(self, account: Account) -> Account:
-        """Keystone refuses this for a directory user, but first drops them from its cache.
+        """Disable the user in Keystone, and read the account again.
 
-        The account that is returned therefore shows a recent change in the directory.
+        Keystone refuses to disable a directory user, but first drops them from its cache. The account that is returned
+        therefore shows a recent change in the directory.
         """
         try:
             self._api.call("PATCH", f"/users/{quoted(account.id)}", body={"user": disabling_patch(account)})

@@ -26,7 +26,10 @@ _PLAIN_METADATA = frozenset({"name", "namespace"})
 
 
 def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False) -> LintResult:
-    """`prune` declares that `paths` is complete, so that objects found only in `old` would be deleted."""
+    """Lint the manifests in `paths` as an update of those in `old`.
+
+    `prune` declares that `paths` is complete, so that objects found only in `old` would be deleted.
+    """
     given, notes, overrides = manifest_files.load(paths)
     notes += map(_overridden, overrides)
     stored = _read_old(old, notes)
@@ -47,7 +50,10 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
 
 
 def _curly_quotes(given: Sequence[Manifest]) -> Iterator[Note]:
-    """The quotes may be meant, so they must not fail --strict."""
+    """Yield a note for each `stringData` value that starts with a curly quote.
+
+    The quotes may be intended, so they must not fail --strict.
+    """
     for item in given:
         values = item.object.get("stringData")
         for key, value in values.items() if isinstance(values, dict) else ():
@@ -57,7 +63,10 @@ def _curly_quotes(given: Sequence[Manifest]) -> Iterator[Note]:
 
 
 def _read_old(paths: Sequence[str], notes: list[Note]) -> list[Manifest]:
-    """A conflict among the old manifests must not fail the commit that resolves it."""
+    """Read the manifests of `--old`, keeping the last of any duplicates.
+
+    A conflict among them is only a note, or the commit that resolves it would fail.
+    """
     stored, overrides = keep_last(item for path in paths for item in manifest_files.read_path(path, notes))
     notes += map(_overridden, overrides)
     return stored
@@ -82,7 +91,10 @@ def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> L
 
 
 def admit_files(paths: Sequence[str]) -> LintResult:
-    """Like `lint_files`, without the warnings about the content of Secrets, which rendering finds itself."""
+    """Run admission on the manifests in `paths`.
+
+    Unlike `lint_files`, this omits the warnings about the content of Secrets, which rendering finds itself.
+    """
     given, notes, overrides = manifest_files.load(paths)
     result = _admit(given, ())
     return result._replace(notes=(*notes, *map(_overridden, overrides)))
@@ -185,7 +197,10 @@ def _release_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator
 
 
 def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
-    """Admission does not repeat these at every apply, because a backend that has users should keep its rules."""
+    """Yield warnings about mapping rules that identify users by a name that can be reused.
+
+    Admission does not repeat these at every apply, because a backend that has users should keep its rules.
+    """
     admitted = (Manifest("", 0, obj) for obj in result.admitted if obj["kind"] == "KeystoneIdentityBackend")
     backends = [item for item in admitted if item.object["spec"].get("mappings")]
     if not backends:
@@ -201,7 +216,7 @@ def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator
 
 
 def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
-    """Notice a forgotten `keystoneRef.kind`, which cannot be corrected once the backend exists."""
+    """Warn about a forgotten `keystoneRef.kind`, which cannot be corrected once the backend exists."""
     keys = {kind: {item.key for item in given if item.kind == kind} for kind in ("Keystone", "ExternalKeystone")}
     if not (only_external := keys["ExternalKeystone"] - keys["Keystone"]):
         return

@@ -33,7 +33,10 @@ def create_files(out: Path, files: Mapping[str, str]) -> list[Path]:
 
 
 def _without_conflicts(path: Path, text: str, existing: Sequence[Manifest]) -> str:
-    """Leave out a leading Namespace that the folder defines differently. Raise InputError for any other object."""
+    """Return the text without a leading Namespace that the folder defines differently.
+
+    Raise InputError if any other object conflicts.
+    """
     for conflict in keep_last([*existing, *parsed(text, str(path))]).overrides:
         new = conflict.later
         if new.file != str(path):

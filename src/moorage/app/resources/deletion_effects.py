@@ -59,7 +59,7 @@ async def effects(client: Client, obj: JsonObject) -> list[str]:
 
 
 def declared_effects(manifest: JsonObject) -> list[str]:
-    """Like `effects`, from the manifest alone."""
+    """Describe what deleting an object does. Unlike `effects`, this uses only the manifest."""
     if manifest["kind"] == "Namespace":
         return ["deletes everything in it"]
 

@@ -48,7 +48,7 @@ async def read_table(
 
 
 def _last_seen(event: JsonObject) -> datetime:
-    """The two Event APIs and their clients record the time in different fields."""
+    """Return when an event last occurred. The two Event APIs and their clients record the time in different fields."""
     fields = (event.get(name) for name in ("lastTimestamp", "deprecatedLastTimestamp", "eventTime"))
     times = ((event.get("series") or {}).get("lastObservedTime"), *fields)
     return datetime.fromisoformat(next(filter(None, times), event["metadata"]["creationTimestamp"]))

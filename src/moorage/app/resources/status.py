@@ -178,7 +178,10 @@ def explanation(state: State) -> tuple[str, str]:
 
 
 def _from_conditions(state: State) -> tuple[str, str]:
-    """Include a failed probe, or the figures of a healthy volume service."""
+    """Derive the reason and message to show from a resource's conditions.
+
+    They include a failed probe, or the figures of a healthy volume service.
+    """
     probe = next((item for item in state.conditions if item["type"] in _PROBES), None)
     if probe is None or probe["reason"] == "NotProjected":
         return state.reason, state.message

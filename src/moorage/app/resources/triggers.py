@@ -37,7 +37,10 @@ async def annotate(client: Client, named: Named, obj: JsonObject, changes: Mappi
 
 
 async def request_reconcile(client: Client, named: Named) -> None:
-    """Any changed annotation starts a reconcile. This one also repeats probes, logins and metadata requests."""
+    """Request a reconcile by setting the probe annotation to the current time.
+
+    Any changed annotation starts a reconcile. This one also repeats probes, logins and metadata requests.
+    """
     obj = await read(client, named)
     changes = {PROBE_AT: datetime.now(UTC).isoformat()}
     if named.resource.kind == "PocketIDOIDCClient" and text_at(obj, "spec", "clientID").startswith("https://"):
@@ -86,7 +89,10 @@ def held_change(obj: JsonObject) -> HeldChange:
 
 
 def _from_older_operator(status: JsonObject) -> HeldChange | None:
-    """Releases up to 0.4 store neither `health` nor `heldChange`, and give the revision only in a message."""
+    """Derive the held change from the conditions of a status that an older operator wrote.
+
+    Releases up to 0.4 store neither `health` nor `heldChange`, and give the revision only in a message.
+    """
     failing = [item for item in conditions.from_wire(status.get("conditions")) if not item.is_true]
     for item in sorted(failing, key=lambda item: item.type == "Ready"):  # Ready only repeats its cause
         # The controller's sentence comes last, after any text from a directory or a manifest.
@@ -106,7 +112,10 @@ async def rotate_client_secret(client: Client, named: Named) -> str:
 
 
 async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = False) -> str:
-    """Backdate the last rotation of a Keystone's `fernet` or `credential` keys. `force` accepts logging users out."""
+    """Request a rotation of a Keystone's `fernet` or `credential` keys by backdating the last one.
+
+    `force` accepts logging users out.
+    """
     await read(client, named)
     spec = (await find_keystone(client, *named.key)).spec
     field, settings = ("fernet", spec.fernet) if keys == "fernet" else ("credentialKeys", spec.credential_keys)

@@ -107,7 +107,10 @@ def destination_of(kind: str, name: str | None, namespace: str | None, folder: P
 
 
 def _parent_fields(parent: Parent, name: str) -> dict[str, str]:
-    """An existing cloud's Apache passes claims as variables, whereas Moorage's proxy passes them as headers."""
+    """Return the template fields that depend on whether the parent is a Keystone or an ExternalKeystone.
+
+    An existing cloud's Apache passes claims as variables, whereas Moorage's proxy passes them as headers.
+    """
     if not parent.is_external:
         return {
             "parent": f"name: {scalar(parent.name)}",

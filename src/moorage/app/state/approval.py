@@ -54,7 +54,10 @@ class Approval:
                     self._note_id(group["id"], directory_group_id(query))
 
     def unplanned_files(self, planned_from: Resources, cache: Caches) -> list[Change]:
-        """Only a file that this run has changed counts, although the plan may compare it with an installed one."""
+        """List the file changes that the approved plan did not show.
+
+        Only a file that this run has changed counts, although the plan may compare it with an installed one.
+        """
         since_plan = FileComparison(replace(planned_from, installed={}), ()).changes(cache, held=False)
         changed = {change.backend for change in since_plan} & planned_from.declared
 

@@ -104,7 +104,10 @@ def declare(request: Request, state: State, url: str, digest_key: str) -> Declar
 
 
 def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], *, delete: bool) -> JsonObject | None:
-    """This drops a forced rollout from `requests` if the spec has changed, since that was not the reviewed edit."""
+    """Return the backend as it would be stored after the apply or delete, or None if there is nothing to delete.
+
+    This drops a forced rollout from `requests` if the spec has changed, since that was not the reviewed edit.
+    """
     if old is None:
         metadata = {name: new["metadata"][name] for name in ("name", "namespace")}
         metadata["annotations"] = annotations_of(new)
@@ -126,7 +129,10 @@ def _backend(new: JsonObject, old: JsonObject | None, requests: dict[str, str], 
 
 
 def _with_identity(keystone: JsonObject, state: State) -> JsonObject:
-    """Its UID owns the published files, and so must be the same in each run."""
+    """Return the ExternalKeystone with the state's ID as its UID. Refuse a state that belongs to another one.
+
+    The UID owns the published files, and so must be the same in each run.
+    """
     key = key_of(keystone)
     if state.keystone and state.backends and key != key_of(state.keystone):
         why = f"the state belongs to ExternalKeystone {key_of(state.keystone)}"
@@ -137,14 +143,20 @@ def _with_identity(keystone: JsonObject, state: State) -> JsonObject:
 
 
 def _with_versions(resources: Resources, digest_key: str) -> list[JsonObject]:
-    """The controllers tell passwords apart by their Secrets' versions, so derive those from the content."""
+    """Return the Secrets, giving each one that a backend uses a resource version derived from its content.
+
+    The controllers tell passwords apart by their Secrets' versions.
+    """
     namespace = key_of(resources.keystone).namespace
     used = {Key(namespace, name) for obj in resources.backends for name in secret_names(BACKEND.parse(obj))}
     return [_versioned(obj, digest_key) if key_of(obj) in used else obj for obj in resources.secrets]
 
 
 def _versioned(secret: JsonObject, digest_key: str) -> JsonObject:
-    """The hash is slow, because a system reader who also has the state file can read the key."""
+    """Return the Secret with a keyed hash of its data as its resource version.
+
+    The hash is slow, because a system reader who also has the state file can read the key.
+    """
     content = json.dumps(secret.get("data"), sort_keys=True).encode()
     digest = hashlib.scrypt(content, salt=digest_key.encode(), n=2**14, r=8, p=1, dklen=6)
     return secret | {"metadata": secret["metadata"] | {"resourceVersion": str(int.from_bytes(digest) + 1)}}

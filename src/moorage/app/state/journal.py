@@ -93,7 +93,10 @@ class Journal:
         return published_in(self.store, key_of(self.declaration.resources.keystone))
 
     def _write(self, state: State) -> None:
-        """The Secrets come first, because the state may stop listing a backend whose released files they keep."""
+        """Write the published Secrets and the state file.
+
+        The Secrets come first, because the state may stop listing a backend whose released files they keep.
+        """
         state = state.model_copy(update={"history": history_after(self.state, state)})
 
         if not self.state.revision:  # but they name their state, which must therefore exist

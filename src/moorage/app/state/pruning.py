@@ -27,7 +27,10 @@ def check_prunable(backends: Collection[Key], manifests: Sequence[Manifest], ski
 
 
 def _unclear_documents(manifests: Sequence[Manifest]) -> Iterator[str]:
-    """A backend with a wrong kind has fields that the kind lacks, or still refers to its Keystone."""
+    """Describe the documents that may be backends with a mistyped kind.
+
+    A backend with a wrong kind has fields that the kind lacks, or still refers to its Keystone.
+    """
     ours = {kind.kind for kind in KINDS}
     others = [item for item in manifests if item.kind != BACKEND.kind]
 

@@ -15,7 +15,10 @@ from .file import locked, read_state, write_state
 
 
 def request_in_state(path: Path, selection: Selection, annotations: Callable[[JsonObject], Mapping[str, str]]) -> None:
-    """`annotations` gets the stored backend, and returns those to set."""
+    """Record annotations for one backend in a state file, for the next apply.
+
+    `annotations` is called with the stored backend, and returns the annotations to set.
+    """
     if selection.manifests or kind_named(selection.kind).kind != KIND.kind:
         raise InputError("--state", "needs the name of one backend", f"Write {KIND.kind}/NAME")
 

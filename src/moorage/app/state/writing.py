@@ -77,7 +77,10 @@ class Writing(Transport):
             self._checked_version = store.version
 
     def _preview(self, method: str, path: str, body: JsonObject) -> Change:
-        """No plan shows a write that can only end in Conflict or NotFound, so the overlay raises that instead."""
+        """Describe a write as a change, by running it on an overlay.
+
+        No plan shows a write that can only end in Conflict or NotFound, so the overlay raises that instead.
+        """
         writes: list[Write] = []
         overlay = Overlay(self._cloud)
         overlay.on_write = writes.append

@@ -68,7 +68,10 @@ def _kolla_cinder(deployment: Deployment) -> None:
 
 
 def add_openstack_ansible(deployment: Deployment, documents: Sequence[Value]) -> None:
-    """The variables of all hosts are merged, because an export does not say which hosts get a backend."""
+    """Add OpenStack-Ansible's variables, and the Keystone and Cinder settings in them, to the deployment.
+
+    The variables of all hosts are merged, because an export does not say which hosts get a backend.
+    """
     hosts = [host for document in documents for host in document.get("storage_hosts").fields().values()]
     for scope in (*(host.get(key) for host in hosts for key in ("host_vars", "container_vars")), *documents):
         deployment.variables |= scope.fields()

@@ -130,7 +130,10 @@ class Deployment:
         return self.variables.get(name, Value())
 
     def variable_per_host(self, name: str) -> list[Value]:
-        """The inventory may give each host another value, while a file outside it sets one for all."""
+        """Return each value that a variable can have on a host.
+
+        The inventory may give each host another value, while a file outside it sets one for all.
+        """
         last = self.variable(name)
         if not self.kolla or not last.is_set or not inventory.is_variables(PurePath(last.file)):
             return [last]

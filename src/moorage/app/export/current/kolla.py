@@ -96,7 +96,10 @@ def not_checked(deployment: Deployment, place: str, why: str) -> None:
 
 
 def local_path(kolla: Kolla, name: str) -> Path:
-    """In a copy of the folder, variables still name the original."""
+    """Return the path that a variable names, or its counterpart in the configuration folder if it does not exist.
+
+    In a copy of the folder, variables still name the original.
+    """
     return Path(name) if os.path.exists(name) else kolla.folder / name.removeprefix("/etc/kolla/")
 
 

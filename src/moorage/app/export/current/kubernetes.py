@@ -35,7 +35,10 @@ def add_helm(deployment: Deployment, documents: Sequence[Value]) -> None:
 
 
 def as_options(section: Value) -> dict[str, Value]:
-    """The charts, like OpenStack-Ansible's overrides, join a list with commas."""
+    """Return a section's options, with the lists `methods` and `enabled_backends` converted to text.
+
+    The charts, like OpenStack-Ansible's overrides, join a list with commas.
+    """
     options = section.fields()
     for name in options.keys() & {"methods", "enabled_backends"}:
         value = options[name]
@@ -45,7 +48,10 @@ def as_options(section: Value) -> dict[str, Value]:
 
 
 def _add_chart_backends(deployment: Deployment, documents: Sequence[Value]) -> None:
-    """The chart writes a keyring for each of its RBD backends, and has rbd1 unless the values remove it."""
+    """Add the names and generated keyrings of the cinder chart's backends to the deployment.
+
+    The chart writes a keyring for each of its RBD backends, and has rbd1 unless the values remove it.
+    """
     backends = {"rbd1": Value({}, "the cinder chart's default backend rbd1")}
     for values in documents:
         backends |= values.get("conf", "backends").fields()

@@ -31,7 +31,10 @@ def add(deployment: Deployment, sources: Iterable[Source]) -> None:
 
 
 def in_configured_folders(deployment: Deployment) -> list[Source]:
-    """On a Keystone host, the folder is where the directive says."""
+    """Read the metadata files in the folders that OIDCMetadataDir names, if they are readable on this machine.
+
+    On a Keystone host, the folder is where the directive says.
+    """
     folders = filter(os.path.isabs, deployment.oidc_config.values_of("OIDCMetadataDir"))
     paths = (path for folder in folders if os.path.isdir(folder) for path in sorted(Path(folder).glob("*")))
     return [files.read(path) for path in paths if is_metadata(path) and os.access(path, os.R_OK)]

@@ -84,7 +84,10 @@ def read_deployment(paths: Sequence[Path], layout: str = "plain", out: Path | No
 
 
 def read_any_tool(paths: Sequence[Path]) -> Deployment:
-    """Also recognize OpenStack-Ansible's variables, and a file of Helm values."""
+    """Read a deployment whose tool is not named.
+
+    Unlike `read_deployment` alone, this also recognizes OpenStack-Ansible's variables, and a file of Helm values.
+    """
     for path in paths:
         if path.match("user_*.yml") or os.path.exists(path / "user_variables.yml"):
             return read_deployment(paths, "openstack-ansible")

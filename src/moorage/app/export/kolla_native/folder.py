@@ -28,7 +28,10 @@ class Folder:
 
     @classmethod
     def read(cls, path: Path) -> Folder:
-        """A proposed file counts once the operator has moved it into place."""
+        """Read the recorded files of the last export that are still unchanged.
+
+        A proposed file counts once the operator has moved it into place.
+        """
         own = {}
         for recorded, digest in recorded_digests(path / RECORD).items():
             name = recorded.removeprefix(f"{_PROPOSED}/")

@@ -15,7 +15,10 @@ from .provider_limits import public_name
 
 
 def steps(cloud: Cloud) -> Iterator[Step]:
-    """kolla-ansible lists the providers itself, but the site's own settings come after that list."""
+    """Yield the steps that bring the domains and providers on Horizon's login page up to date.
+
+    kolla-ansible lists the providers itself, but the site's own settings come after that list.
+    """
     current = cloud.current
     new = [name for name in (cloud.logins.domains if cloud.logins else ()) if name not in current.domains]
     choices = current.variable("horizon_keystone_domain_choices").fields()

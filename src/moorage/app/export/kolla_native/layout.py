@@ -13,7 +13,10 @@ from .folder import Folder
 
 
 def layout(cloud: Cloud, folder: Folder) -> Output:
-    """Each part also runs without backends, so that it notices those that were removed."""
+    """Yield the files, conflicts and steps of the domains, providers and volume backends.
+
+    Each part also runs without backends, so that it notices those that were removed.
+    """
     yield from overrides.unread_inputs(cloud.current, folder)
 
     identity = [*domains.layout(cloud, folder), *providers.layout(cloud, folder)]

@@ -22,7 +22,10 @@ _GROUP: Final = re.compile(r"(?m)^(\[[\w:-]+\]|[ \t]+(hosts|children|vars):)")
 
 
 def unread_inputs(current: Deployment, folder: Folder) -> Iterator[Conflict]:
-    """Unknown passwords stay templates. Any other unknown setting could be overridden."""
+    """Yield a conflict for each input that could not be read. Raise InputError if that is globals.yml.
+
+    passwords.yml is exempt, because unknown passwords stay templates. Any other unknown setting could be overridden.
+    """
     if current.kolla is None or not current.kolla.has_globals:
         why = "not checked: it is encrypted or unreadable, and the export could override its settings"
         raise InputError(str(folder.path / "globals.yml"), why, "Decrypt it for the time of the export")
@@ -33,7 +36,10 @@ def unread_inputs(current: Deployment, folder: Folder) -> Iterator[Conflict]:
 
 
 def unread_inventory(exported: Sequence[File], current: Deployment, folder: Folder) -> Output:
-    """A variable that the operator sets in another file is left out, because that file overrides a hosts file too."""
+    """Report the exported variables that a hosts file sets, or that an unread inventory may set.
+
+    A variable that the operator sets in another file is left out, because that file overrides a hosts file too.
+    """
     definitions = current.kolla.definitions if current.kolla else {}
     names = [
         name
@@ -59,7 +65,10 @@ def unread_inventory(exported: Sequence[File], current: Deployment, folder: Fold
 
 
 def _hosts_files(folders: Iterable[Path], current: Deployment) -> Iterator[Source]:
-    """A hosts file can have any name, so it is recognized by its groups."""
+    """Yield the hosts files in these folders that have not been read yet.
+
+    A hosts file can have any name, so it is recognized by its groups.
+    """
     known = {source.path for source in current.sources}
     for path in sorted(path for folder in folders for path in folder.glob("*")):
         if path.suffix in _HOSTS_SUFFIXES and path not in known and os.path.isfile(path):

@@ -49,7 +49,10 @@ def layout(current: Deployment, kolla: Kolla, folder: Folder) -> Output:
 
 
 def _auth_methods(current: Deployment, folder: Folder) -> Output:
-    """A first provider makes kolla-ansible replace the methods, but a token stores its method by position."""
+    """Yield a file that appends `openid` to Keystone's methods, or a conflict if the operator must append it.
+
+    A first provider makes kolla-ansible replace the methods, but a token stores its method by position.
+    """
     purpose = "Keystone's earlier authentication methods, in their order, and openid."
     yield from (File(name, folder.own[name], purpose) for name in _MERGED_FILES if name in folder.own)
 

@@ -137,7 +137,10 @@ def _obstacles(
 
 
 def _sections(backends: Sequence[VolumeBackend], theirs: Deployment, folder: Folder) -> Output:
-    """The operator's cinder-volume.conf has other settings too, so it includes our file instead of being replaced."""
+    """Yield the file with the backends' sections, and a step to include it if necessary.
+
+    The operator's cinder-volume.conf has other settings too, so it includes our file instead of being replaced.
+    """
     is_taken = folder.is_operators(_SECTIONS)
     name = "config/cinder/moorage-backends.conf" if is_taken else _SECTIONS
     yield File(name, b"\n".join(map(kolla_cinder.section, backends)), "The backends' options.")
@@ -151,7 +154,10 @@ def _sections(backends: Sequence[VolumeBackend], theirs: Deployment, folder: Fol
 
 
 def _ceph_files(backends: Sequence[VolumeBackend], theirs: Deployment, current: Deployment, folder: Folder) -> Output:
-    """A file of the operator that already serves is left out. Otherwise it would be deleted with the backend."""
+    """Yield the keyrings and Ceph configuration files of the backends.
+
+    A file is left out if the operator already has an equivalent one. Otherwise it would be deleted with the backend.
+    """
     keys = {source.label: _key(source.text) for source in theirs.keyrings}
     for item in dict.fromkeys(kolla_cinder.ceph_files(backends, theirs)):
         if isinstance(item, Step):
@@ -187,7 +193,10 @@ def _has_known_key(keyring: Source, current: Deployment) -> bool:
 
 
 def _variable_steps(wanted: JsonObject, theirs: Deployment) -> Output:
-    """The operator's variables are never overridden, so they change these themselves."""
+    """Yield the steps that enable Cinder and give the operator's variables the values in `wanted`.
+
+    The operator's variables are never overridden, so they change these themselves.
+    """
     if not theirs.variable("enable_cinder").is_true():
         yield Step("Unless Cinder is deployed, set enable_cinder to true in globals.yml.")
 

@@ -30,7 +30,7 @@ def refuse_wrapped_folder(out: Path) -> None:
 
 
 def _is_kayobe_source(folder: Path) -> bool:
-    """Recognize etc/kayobe, one of its environments, and the folder `kolla` in either."""
+    """Whether the folder is Kayobe's etc/kayobe, one of its environments, or the folder `kolla` in either."""
     if folder.name == "kolla":
         folder = folder.parent
     if folder.parent.name == "environments":
@@ -40,7 +40,10 @@ def _is_kayobe_source(folder: Path) -> bool:
 
 
 def _is_osism_source(folder: Path) -> bool:
-    """A plain kolla-ansible folder may lie in the same repository. Only it has a passwords.yml."""
+    """Whether the folder is part of an OSISM configuration repository.
+
+    A plain kolla-ansible folder may lie in the same repository. Only it has a passwords.yml.
+    """
     is_inside = any(_has(root, "environments/kolla/configuration.yml") for root in (folder, *folder.parents))
     return is_inside and (folder.match("environments/kolla") or not _has(folder, "passwords.yml"))
 

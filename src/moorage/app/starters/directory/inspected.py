@@ -15,7 +15,10 @@ from .report import report
 
 @printable_errors()
 def inspect_directory(flags: Flags, destination: Destination, *, hide_password: bool) -> Inspected:
-    """With `hide_password`, the Secret has a placeholder."""
+    """Survey a directory, and return its backend's manifests with a report.
+
+    With `hide_password`, the Secret has a placeholder.
+    """
     server = flags.server()
     base = flags.base()
     grant = flags.grant()

@@ -49,14 +49,20 @@ def _user_rule(keys: Claims, *required: str) -> Iterator[str]:
 
 
 def _is_identified(keys: Claims) -> Iterator[str]:
-    """Without an ID, Keystone would use the name or Apache's user instead, and so create a second account."""
+    """Yield the mapping conditions that refuse an empty ID or name claim.
+
+    Without an ID, Keystone would use the name or Apache's user instead, and so create a second account.
+    """
     for key in dict.fromkeys((keys.id, keys.name)):
         yield f"- type: {scalar(key)}"
         yield '  notAnyOf: [""]'
 
 
 def _roles(domain: str, keys: Claims, groups: Sequence[str], grant: Grant) -> Iterator[str]:
-    """Each group has its own rule, because Keystone refuses some names in a rule that passes a whole list on."""
+    """Yield the mapping rules of the groups, and then the `groups` entries with their roles.
+
+    Each group has its own rule, because Keystone refuses some names in a rule that passes a whole list on.
+    """
     for group in groups:
         yield from indented(_group_rule(domain, keys, group))
 
