@@ -99,7 +99,10 @@ def is_same_key(keyring: bytes, other: bytes) -> bool:
 
 
 def has_aes256k_key(keyring: bytes) -> bool:
-    """The first byte of a key is its type, so it shows in the base64 text of a rendered keyring."""
+    """Whether a rendered keyring has a key of type aes256k.
+
+    The first byte of a key is its type, so it shows in the base64 text of a rendered keyring.
+    """
     return b"key = Ag" in keyring
 
 

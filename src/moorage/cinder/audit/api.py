@@ -78,7 +78,10 @@ class VolumeApi(CloudSession):
             page = self._page_after(path, query, [item["id"] for item in items[-_SPARE_MARKERS:]])
 
     def _page_after(self, path: str, query: Mapping[str, str], markers: list[str]) -> JsonObject:
-        """Cinder refuses the marker of an object that has been deleted meanwhile, so fall back to the one before it."""
+        """Read the page after the last of `markers` that still exists.
+
+        Cinder refuses the marker of an object that has been deleted meanwhile, so this falls back to the one before it.
+        """
         while True:
             try:
                 return self.get(path, {**query, "marker": markers.pop()})
@@ -106,6 +109,9 @@ class VolumeApi(CloudSession):
 
 
 def _message_of(body: Any) -> str:
-    """Cinder names the only key after the status, such as `itemNotFound`."""
+    """Return the message in an error response, or "".
+
+    Cinder names the body's only key after the status, such as `itemNotFound`.
+    """
     faults = body.values() if isinstance(body, dict) else ()
     return next((str(fault["message"]) for fault in faults if isinstance(fault, dict) and "message" in fault), "")

@@ -36,7 +36,10 @@ class Capacity(NamedTuple):
 
     @property
     def is_full(self) -> bool:
-        """The scheduler may still put a thin volume there, but nobody can write to it."""
+        """Whether the pool has no free space.
+
+        The scheduler may still put a thin volume there, but nobody can write to it.
+        """
         return self.free <= 0 or self.total <= 0
 
     @property

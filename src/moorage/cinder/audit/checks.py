@@ -191,7 +191,10 @@ def _temporary_fault(snapshot: Snapshot, record: Volume) -> _Fault | None:
 
 
 def _state_of(volume: Volume) -> str:
-    """This gives a time instead of an age, so that a status does not keep changing."""
+    """Describe a volume's status, its pool and when it last changed.
+
+    This gives a time instead of an age, so that a status does not keep changing.
+    """
     where = f"on {volume.pool}" if volume.pool else "without a backend"
     return f"{volume.status} {where} since {format_timestamp(volume.updated_at)}"
 

@@ -116,7 +116,10 @@ class Collector:
         return failed and TransportError(failed.object, f"not checked: {failed.reason}")
 
     def _require_admin(self, hidden: str) -> None:
-        """Cinder does not refuse other users. It gives them a shorter list, which would look healthy."""
+        """Raise RemoteError unless the user is an administrator.
+
+        Cinder does not refuse other users. It gives them a shorter list, which would look healthy.
+        """
         if not self._is_admin:
             raise RemoteError("GET /volumes/detail", f"Cinder shows {hidden} only to an administrator", 403)
 
@@ -165,7 +168,10 @@ def volume_from(item: JsonObject) -> Volume:
 
 
 def _moved_id(item: JsonObject) -> str:
-    """Cinder stores this link only in the description. The image has the same ID unless the volume had moved before."""
+    """Return the ID of the volume whose move left this record behind, or else the ID in its image's name, or "".
+
+    Cinder stores this link only in the description. The image has the same ID unless the volume had moved before.
+    """
     description: str = item.get("description") or ""
     if description.startswith(_MOVED_PREFIX):
         return description.removeprefix(_MOVED_PREFIX)

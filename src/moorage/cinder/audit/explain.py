@@ -154,7 +154,7 @@ def _affects(finding: Finding, volume: Volume) -> bool:
 
 
 def _size_limits(volume_type: VolumeType, size: int) -> list[Cause]:
-    """The API enforces these before it asks the scheduler."""
+    """List the type's size limits that `size` violates. The API enforces these before it asks the scheduler."""
     found = []
     for key, is_beyond in (("provisioning:min_vol_size", operator.lt), ("provisioning:max_vol_size", operator.gt)):
         limit = volume_type.extra_specs.get(key) or ""

@@ -32,7 +32,7 @@ _PROTOCOL_SPELLINGS: Final = (
 
 
 def mismatch(key: str, requirement: str | None, capabilities: Mapping[str, Any]) -> str:
-    """Say why the pool does not meet one extra spec, or return ""."""
+    """Return why the pool does not meet one extra spec, or "" if it does."""
     prefix, *path = key.split(":")
     if prefix != "capabilities":
         if path:

@@ -151,7 +151,10 @@ def _has_clones(storage: Storage, image: Image) -> bool:
 
 
 def _perhaps_needed(storage: Storage) -> list[Image]:
-    """The API hides a deleted volume's source. So if one deleted image is needed, any other may be its parent."""
+    """List the deleted images that have no known clone, but may still be the parent of a needed image.
+
+    The API hides a deleted volume's source. So if one deleted image is needed, any other may be its parent.
+    """
     deleted = [image for image in storage.images if image.is_deleted and image.clones is None]
     stores = {image.store for image in deleted if _has_clones(storage, image)}
     return [image for image in deleted if image.store in stores and not _has_clones(storage, image)]

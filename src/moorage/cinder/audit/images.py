@@ -52,7 +52,10 @@ class Image(NamedTuple):
 
     @property
     def is_deleted(self) -> bool:
-        """The driver renames the image of a deleted volume that has clones."""
+        """Whether the image belongs to a deleted volume, judging by its name.
+
+        The driver renames the image of a deleted volume that has clones.
+        """
         return self.is_exact and self.name.endswith(DELETED_SUFFIX)
 
     @property
@@ -69,7 +72,10 @@ class Image(NamedTuple):
 
     @property
     def has_foreign_format(self) -> bool:
-        """Ceph serves an encrypted volume as LUKS, and NFS as qcow2."""
+        """Whether the image has the encryption format of the other kind of storage.
+
+        Ceph serves an encrypted volume as LUKS, and NFS as qcow2.
+        """
         return self.format == ("qcow2" if self.store.is_ceph else "luks")
 
     def is_smaller_than(self, volume: Volume) -> bool:

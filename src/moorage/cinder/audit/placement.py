@@ -55,7 +55,7 @@ def place(snapshot: Snapshot, request: Request) -> list[Placement]:
 
 
 def causes(placements: Sequence[Placement]) -> dict[Fit, str]:
-    """Say why no pool fits, from the pools that came closest. The result is empty if one fits."""
+    """Explain why no pool fits, from the pools that came closest. The result is empty if one fits."""
     found = {placement.fit for placement in placements}
     if Fit.FITS in found:
         return {}
@@ -105,7 +105,7 @@ def room_for(snapshot: Snapshot, pool: Pool, size: int, *, is_thin: bool = True)
 
 
 def absence(services: Sequence[Service]) -> tuple[Fit, str]:
-    """Say why the scheduler lists no pool of the backend that these services run."""
+    """Explain why the scheduler lists no pool of the backend that these services run."""
     running = [service for service in services if service.is_up]
     if not running:
         return Fit.DOWN, "the service is down"

@@ -108,7 +108,10 @@ def _records(collector: Collector) -> dict[str, Volume]:
 
 
 def list_entries(collector: Collector, backend: str) -> dict[str, JsonObject]:
-    """This list has no link to its next page, and the server sets the size of a page, so a shorter one ends it."""
+    """Read all of a backend's manageable volumes, by image name.
+
+    This list has no link to its next page, and the server sets the size of a page, so a shorter one ends it.
+    """
     query = {"cluster" if collector.snapshot.is_cluster(backend) else "host": backend}
     path = "/manageable_volumes/detail"
     entries: dict[str, JsonObject] = {}

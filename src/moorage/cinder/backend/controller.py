@@ -45,7 +45,10 @@ def _baseline_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 def _spec_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """Of the annotations, only a pause counts, because detaching one backend changes others."""
+    """Whether an object was created, deleted, paused or resumed, or its spec changed.
+
+    Of the annotations, only a pause counts, because detaching one backend changes others.
+    """
     if old is None or new is None or is_paused(old) != is_paused(new):
         return True
 

@@ -48,7 +48,10 @@ def _waiting(message: str) -> Condition:
 
 
 async def _external_secret(ctx: ReconcileContext, key: Key) -> JsonObject | None:
-    """This only refines a message, so a missing CRD or permission counts as no ExternalSecret."""
+    """Read the ExternalSecret with this key, or return None.
+
+    This only refines a message, so a missing CRD or permission counts as no ExternalSecret.
+    """
     for resource in _EXTERNAL_SECRETS:
         try:
             return await ctx.client.get(resource, key)

@@ -94,5 +94,8 @@ def _prune(state: BackendState, files: Bundle) -> Plan | None:
 
 
 def _age(secret: JsonObject) -> tuple[str, int]:
-    """Timestamps have a resolution of one second, so the resourceVersion breaks ties."""
+    """Return a key that sorts Secrets from oldest to newest.
+
+    Timestamps have a resolution of one second, so the resourceVersion breaks ties.
+    """
     return secret["metadata"]["creationTimestamp"], int(secret["metadata"]["resourceVersion"])

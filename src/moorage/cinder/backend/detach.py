@@ -58,7 +58,10 @@ def _skipped(cause: str) -> Finalized:
 
 
 def _service_stopping(state: BackendState) -> Waiting | None:
-    """Pods are listed too, because they can outlive a Deployment that was deleted in another way."""
+    """Return a wait while the volume service is still stopping, or None once it has stopped.
+
+    Pods are listed too, because they can outlive a Deployment that was deleted in another way.
+    """
     if state.owns(state.deployment) or "StopVolumeService" in state.done:
         return Waiting("Detaching", "waiting for the volume service to stop", after=_POLL)
     if state.pods.running:

@@ -75,7 +75,10 @@ def _hosts(monitors: Sequence[str]) -> set[str]:
 
 
 def export_edits(old: str, new: str, what: str) -> Iterator[Edit]:
-    """Each volume records the export as it was written, so even another name of the same server strands it."""
+    """Yield an edit for the server and for the path of an NFS export, if they differ between `old` and `new`.
+
+    Each volume records the export as it was written, so even another name of the same server strands it.
+    """
     for field, before, after in zip(("server", "path"), old.split(":", 1), new.split(":", 1), strict=False):
         if before != after:
             yield Edit(f"spec.nfs.{field}", before, after, _stranding(what))

@@ -134,7 +134,10 @@ def storage_of(backend: CinderBackend) -> CephPool | Nfs:
 def _add_exports(
     template: JsonObject, monitor: JsonObject, cinder: Cinder, own: Nfs | None, host_mounts: Mapping[str, str] | None
 ) -> None:
-    """Which other exports the pod gets must not show in its template, or editing one backend would restart all."""
+    """Give a volume pod its own NFS export and, if it may move volumes to NFS, the other backends' exports.
+
+    Which other exports the pod gets must not show in its template, or editing one backend would restart all.
+    """
     others = "NFS" in (cinder.spec.volume.migrate_to or ())
     if host_mounts is not None and (own is None or own.share in host_mounts):
         wanted = {share: path for share, path in host_mounts.items() if others or (own and share == own.share)}

@@ -25,7 +25,10 @@ def overlap_keys(obj: JsonObject) -> Iterator[str]:
 
 
 def agreements(obj: JsonObject) -> dict[str, Hashable]:
-    """Backends may share a user or a libvirt secret without a warning, if these values are equal."""
+    """Return the values on which backends with the same Ceph user or libvirt secret must agree.
+
+    Backends may share a user or a libvirt secret without a warning, if these values are equal.
+    """
     cinder = text_at(obj, "spec", "cinderRef", "name")
     user = _rbd(obj, "user")
     uuid = _rbd(obj, "secretUUID")
@@ -86,7 +89,10 @@ def _libvirt_secrets(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]
 
 
 def _backup_keyrings(obj: JsonObject, others: list[JsonObject], parent: JsonObject) -> Iterator[str]:
-    """The backup pod has one keyring file for each cluster name and user."""
+    """Yield a warning if another backend or the backup target has the same keyring name but another key Secret.
+
+    The backup pod has one keyring file for each cluster name and user.
+    """
     file, secret = _keyring(obj["spec"]["rbd"])
 
     def clashes(pool: object) -> bool:

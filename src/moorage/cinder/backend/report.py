@@ -94,7 +94,10 @@ def _checks(state: BackendState, phase: Phase, service: Condition, cause: str) -
 
 
 def _reconciling(ready: Condition, service: Condition) -> Iterator[Condition]:
-    """Helm and Flux do not read ServiceUp, but they keep waiting for a Ready resource that has this condition."""
+    """Yield the Reconciling condition if the backend is Ready but its service is not up.
+
+    Helm and Flux do not read ServiceUp, but they keep waiting for a Ready resource that has this condition.
+    """
     if ready.is_true and not service.is_true:
         yield true(RECONCILING, "ServiceNotUp", f"{SERVICE_UP}: {service.reason}: {service.message}")
 
@@ -201,7 +204,10 @@ def _identity(state: BackendState, phase: Phase) -> JsonObject:
 
 
 def _measurements(state: BackendState) -> JsonObject:
-    """Round the figures, so that an idle backend causes no status writes. The metrics have the exact values."""
+    """Return the heartbeat age, volume count and capacity for the status.
+
+    The figures are rounded, so that an idle backend causes no status writes. The metrics have the exact values.
+    """
     diagnosis = state.pods.diagnosis
     if diagnosis is None:  # `_stranded` needs the last count once the change has passed its test
         stored = state.backend.status.volume_service

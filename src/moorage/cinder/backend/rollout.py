@@ -17,7 +17,10 @@ from .state import BackendState, MoveWait
 
 
 def desired_deployment(state: BackendState) -> JsonObject | None:
-    """Held storage settings hold back the backend's other edits, but not those of the Cinder, such as an upgrade."""
+    """Build the volume Deployment that the backend should run, or return None if its inputs are not available.
+
+    Held storage settings hold back the backend's other edits, but not those of the Cinder, such as an upgrade.
+    """
     if state.cinder is None or state.baseline is None:
         return None
 
@@ -58,7 +61,11 @@ def allowed_wait(state: BackendState, storage_revision: str, now: datetime) -> M
 
 
 def _is_working(state: BackendState) -> bool:
-    """The change may be the repair of a service that is down. A single lost response does not end a wait."""
+    """Whether the volume service is rolled out and has no fault, so that its restart may wait for moves.
+
+    A change must not wait if the service is down, because it may be the repair. A single lost response of the monitor
+    does not end a wait.
+    """
     if not rolled_out(state.active_deployment):
         return False
     if state.pods.diagnosis is None:

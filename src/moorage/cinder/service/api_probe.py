@@ -92,7 +92,10 @@ async def probe_api(ctx: ReconcileContext, state: CinderState) -> tuple[Check, .
 
 
 def _public_probe(ctx: ReconcileContext, state: CinderState) -> Probe:
-    """Only the root serves the versions without a token. A route may cover just /v3, so only a failure there counts."""
+    """Build the probe of the public endpoint, which tries the root and, unless that passes, /v3.
+
+    Only the root serves the versions without a token. A route may cover just /v3, so only a failure there counts.
+    """
     url = state.cinder.public_endpoint
     base = re.sub(r"/v3(/.*)?$", "", url)
     published = is_published(ctx, base, PROFILE.port)
@@ -163,7 +166,11 @@ class _Request:
     reached_keystone: bool
 
     async def run(self) -> Check:
-        """Every run logs in, because Cinder would answer for a known token from its cache."""
+        """Log in to Keystone as the service user, and check an API request with its token.
+
+        Every run logs in, because Cinder would answer for a known token from its cache. If Keystone is unavailable,
+        the check continues without a token.
+        """
         login = self.login
         route = self._route_to_keystone()
         if route is None:
@@ -195,7 +202,10 @@ class _Request:
         return self._judge(await self._status(token.reveal()))
 
     def _route_to_keystone(self) -> Servers | None:
-        """The URL comes from a user. Return None if the pods may resolve its host to another server."""
+        """Choose the route by which the operator reaches the Keystone URL, which comes from a user.
+
+        Return None if the pods may resolve its host to another server.
+        """
         host = urlsplit(self.login.url).hostname or ""
         service = service_of(host)
         if service is not None and service[1] == self.cinder.metadata.namespace:

@@ -60,7 +60,7 @@ def held_backup_change(state: CinderState) -> HeldChange | None:
 
 
 def monitor_fault(state: CinderState) -> Stalled | None:
-    """What the monitor of the backup pod has found, unless the service is only starting."""
+    """Return the fault that the backup pod's monitor has found, unless the service is only starting."""
     diagnosis = state.backup_pod.diagnosis
     if diagnosis is None:
         return None

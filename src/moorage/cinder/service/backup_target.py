@@ -55,7 +55,11 @@ class BackupTarget:
 
 
 def backup_target(cinder: Cinder, stored: Iterable[JsonObject]) -> BackupTarget | None:
-    """Prefer the block, then the oldest backup backend, so that a second target never displaces a working one."""
+    """Choose the target of a Cinder's backups, or return None if it has none.
+
+    The `backup` block comes first, then the oldest backup backend, so that a second target never displaces a working
+    one.
+    """
     if pool := cinder.spec.backup_target:
         return BackupTarget(pool, "spec.backup.ceph", _ceph_options(pool))
     for obj in sorted(stored, key=lambda obj: (obj["metadata"].get("creationTimestamp", ""), obj["metadata"]["name"])):

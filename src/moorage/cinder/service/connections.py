@@ -84,7 +84,10 @@ def trials_of(
     cluster_problem: str = "",
     account: Account | None = None,
 ) -> Trials:
-    """`cluster_problem` says why the database's `clusterRef` is not ready, and `account` is its static login."""
+    """Build the trials of the database, broker and Keystone connections.
+
+    `cluster_problem` says why the database's `clusterRef` is not ready, and `account` is its static login.
+    """
     spec = cinder.spec
     instance = cinder.instance
     annotations = cinder.metadata.annotations

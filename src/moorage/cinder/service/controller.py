@@ -79,7 +79,10 @@ def _of_cinder(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 def _backend_delay(key: Key, caches: Caches) -> float:
-    """A Cinder's reconcile reads all of its backends, so the more it has, the longer their changes are batched."""
+    """Return how many seconds a backend's change waits before its Cinder is reconciled.
+
+    A Cinder's reconcile reads all of its backends, so the more it has, the longer their changes are batched.
+    """
     count = value_at(caches.get(KIND.resource, key), "status", "backends")
     if not isinstance(count, int):
         return _MIN_DELAY

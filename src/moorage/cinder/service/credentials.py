@@ -74,7 +74,7 @@ def secret_names(spec: CinderSpec) -> list[str]:
 
 
 def database_password_fault(spec: CinderSpec, secrets: Secrets) -> str:
-    """Say why PyMySQL, which encodes a password as Latin-1, cannot send this one, or return ""."""
+    """Return why the database password cannot be used, or "". PyMySQL encodes a password as Latin-1."""
     ref = spec.database.secret_ref
     if ref is None:
         return ""

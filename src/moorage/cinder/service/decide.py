@@ -116,7 +116,10 @@ def schema(state: CinderState) -> RuleResult:
 
 
 def migration_blocker(state: CinderState) -> Waiting | None:
-    """A new image's migration needs a healthy cluster, and must not reach the server that the user is leaving."""
+    """Return what a new image's database migration must wait for, or None.
+
+    A new image's migration needs a healthy cluster, and must not reach the server that the user is leaving.
+    """
     running = baseline_of(_deployment(state, SCHEDULER))
     if running is not None and running.image.reference == state.cinder.spec.image.reference:
         return None
@@ -218,7 +221,10 @@ def data_migrated(state: CinderState) -> RuleResult:
 
 
 def _remove_abandoned_migration(state: CinderState) -> Plan | None:
-    """The next attempt at that upgrade would take the Job for its own, and skip its phases."""
+    """Plan the removal of the migration Job of an unfinished upgrade.
+
+    The next attempt at that upgrade would take the Job for its own, and skip its phases.
+    """
     job = state.owned(JOB, manifests.DB_MIGRATE)
     if job is None or is_terminating(job) or state.cinder.status.target_release in (None, state.installed):
         return None
@@ -226,7 +232,10 @@ def _remove_abandoned_migration(state: CinderState) -> Plan | None:
 
 
 def _restart(state: CinderState) -> Waiting | None:
-    """An upgrade is complete once the services work without their pinned RPC versions."""
+    """Return a wait until the services have restarted after an upgrade and the API works, or else None.
+
+    An upgrade is complete once the services work without their pinned RPC versions.
+    """
     if state.cinder.status.target_release != state.cinder.spec.open_stack_release:
         return None
 
@@ -306,7 +315,10 @@ def _rollout(state: CinderState, component: str, reason: str, expected: str | No
 
 
 def _while_paused(state: CinderState, component: str) -> CinderState | None:
-    """A pause holds back only the image, because another edit may remove access."""
+    """Return the state with the component's running image if a paused rollout holds it back, or else None.
+
+    A pause holds back only the image, because another edit may remove access.
+    """
     running = baseline_of(_deployment(state, component))
     if running is None or not gate.pause(state):
         return None
@@ -316,7 +328,10 @@ def _while_paused(state: CinderState, component: str) -> CinderState | None:
 
 
 def _rollout_waits_for(state: CinderState, component: str) -> str:
-    """The scheduler tries each new baseline first, because the API would become ready even with a broken one."""
+    """Name the service that must run the new baseline before this component gets it, or return "".
+
+    The scheduler tries each new baseline first, because the API would become ready even with a broken one.
+    """
     if state.upgrading:
         return _outdated(state, component)
 

@@ -27,7 +27,10 @@ def database_secret(state: CinderState) -> RuleResult:
 
 
 def database_tested(state: CinderState) -> RuleResult:
-    """Another server must also pass the check of its contents, which cannot be forced."""
+    """Advance the trial of the database connection.
+
+    Another server must also pass the check of its contents, which cannot be forced.
+    """
     progress = progress_of(state, state.trials.database)
     if progress.accepts and state.is_moving and (step := adoption.move_step(state)):
         return step
@@ -52,7 +55,10 @@ def progress_of(state: CinderState, trial: Trial) -> Progress:
 
 
 def identity_progress(state: CinderState) -> Progress:
-    """With `spec.bootstrap`, a new user or password can work only once its Job has put it in Keystone."""
+    """Return the progress of the Keystone account's trial, which may first wait for the bootstrap Job.
+
+    With `spec.bootstrap`, a new user or password can work only once its Job has put it in Keystone.
+    """
     trial = state.trials.identity
     is_testable = trial.is_pending and isinstance(trial.declared, Connection)
     desired = bootstrap_job(state) if is_testable and isinstance(state.rendered, SharedObjects) else None

@@ -71,7 +71,10 @@ def cinder_findings(
 
 
 def _own_services(backends: Sequence[AttachedBackend], inventory: Inventory) -> list[Service]:
-    """Each counts as up, because its backend reports an outage, and a restart is no finding."""
+    """List the volume service of each attached backend.
+
+    Each counts as up, because its backend reports an outage, and a restart is no finding.
+    """
     registered = {item.host: item for item in inventory.services if item.binary == VOLUME_BINARY}
     found = []
     for backend in backends:
@@ -82,7 +85,7 @@ def _own_services(backends: Sequence[AttachedBackend], inventory: Inventory) -> 
 
 
 def _pool(service: Service) -> Pool:
-    """The backend judges its capacity."""
+    """Build a service's pool with an unknown capacity, because the backend judges its own capacity."""
     capabilities = {"volume_backend_name": service.backend_name, "total_capacity_gb": "unknown"}
     return Pool(f"{service.host}#{service.backend_name}", capabilities)
 

@@ -55,7 +55,10 @@ def _holds(state: CinderState, database: Condition | None) -> Iterator[HeldChang
 
 
 def _behind_scheduler(state: CinderState) -> HeldChange | None:
-    """The other services keep their image and configuration while the scheduler fails with the new ones."""
+    """Return the change that is held because the scheduler fails with it, or None.
+
+    The other services keep their image and configuration while the scheduler fails with the new ones.
+    """
     failure = state.pod_failures.get(SCHEDULER)
     served = baseline_of(state.owned(DEPLOYMENT))
     if not failure or served in (None, state.baseline):

@@ -276,7 +276,10 @@ def _running_config(ctx: ReconcileContext, key: Key, live: Mapping[tuple[str, st
 
 
 def _installed_release(cinder: Cinder, live: Mapping[tuple[str, str], JsonObject]) -> str | None:
-    """A release is installed as soon as its last Job is complete, even if the status does not say so yet."""
+    """Return the installed release, or None if there is none yet.
+
+    A release is installed as soon as its last Job is complete, even if the status does not say so yet.
+    """
     job = live.get((JOB.kind, f"{cinder.metadata.name}-{manifests.DB_MIGRATE}"))
     if (
         job is not None

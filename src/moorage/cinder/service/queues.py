@@ -39,7 +39,10 @@ def choose(spec: CinderSpec, current: QueueType | None) -> QueueType:
 
 
 def options(queue_type: QueueType) -> dict[str, str]:
-    """Classic is explicit too, because oslo.messaging has announced that its defaults will change."""
+    """Return the oslo.messaging options that select the queue type.
+
+    Classic is explicit too, because oslo.messaging has announced that its defaults will change.
+    """
     return dict.fromkeys(_QUORUM_OPTIONS, "true" if queue_type == "Quorum" else "false")
 
 

@@ -124,7 +124,10 @@ def report(state: CinderState, _outcome: Outcome) -> Report:
 
 
 def _schema_condition(state: CinderState, database: Condition | None) -> Condition | None:
-    """An upgrade goes on with the served database during a trial, whose reason hides the phase in DatabaseReady."""
+    """Return the DatabaseReady condition as it would be without a pending database trial.
+
+    An upgrade goes on with the served database during a trial, whose reason hides the phase in DatabaseReady.
+    """
     if not state.trials.database.is_pending:
         return database
 
@@ -133,7 +136,10 @@ def _schema_condition(state: CinderState, database: Condition | None) -> Conditi
 
 
 def _own_backup(state: CinderState) -> Iterator[Check]:
-    """A CinderBackupBackend has its own verdict, so only the target in `spec.backup` counts for the Cinder."""
+    """Yield the check of the backup service, if the Cinder itself declares the target.
+
+    A CinderBackupBackend has its own verdict, so only the target in `spec.backup` counts for the Cinder.
+    """
     if state.cinder.spec.backup_target and (check := backup_check(state)):
         yield replace(check, name=f"Backup{check.name}", message=f"backups: {check.message}")
 

@@ -129,7 +129,7 @@ class CinderState:
 
     @property
     def baseline(self) -> Baseline:
-        """Available to the rules after `config`."""
+        """The rendered baseline. It is available to the rules after `config`."""
         assert isinstance(self.rendered, SharedObjects)
         return self.rendered.baseline
 

@@ -70,7 +70,10 @@ def _read(messaging: Messaging, ref: KeyRef, secret: JsonObject | None) -> Trans
 
 
 def _login_fault(transport: Transport) -> str:
-    """oslo.messaging decodes the URL and builds another for Kombu, in which it does not escape a slash."""
+    """Return why Cinder cannot use a broker's user name or password, or "".
+
+    oslo.messaging decodes the URL and builds another for Kombu, in which it does not escape a slash.
+    """
     if any("/" in broker.user for broker in transport.brokers):
         return "Cinder cannot use a broker user with a slash in its name; choose another"
     if any("/" in broker.password for broker in transport.brokers):
@@ -79,7 +82,10 @@ def _login_fault(transport: Transport) -> str:
 
 
 def vhost_fault(vhost: str) -> str:
-    """In its URL for Kombu, oslo.messaging does not escape the virtual host at all."""
+    """Return why Cinder cannot use this virtual host, or "".
+
+    In its URL for Kombu, oslo.messaging does not escape the virtual host at all.
+    """
     if re.search(r"[?#;\t\r\n]|%[0-9A-Fa-f]{2}", vhost):
         return "Cinder cannot use a virtual host with ?, #, ; or a sequence such as %2F in its name; choose another"
     return ""

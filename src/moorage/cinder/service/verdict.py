@@ -57,7 +57,7 @@ def logs_command(cinder: Cinder, deployment: str) -> str:
 
 
 def _pods(state: CinderState, name: str, component: str, deployment: JsonObject) -> Check:
-    """A scheduler pod is ready only while it is connected to the broker."""
+    """Check that a component has a ready pod. A scheduler pod is ready only while it is connected to the broker."""
     if has_ready_pod(deployment):
         return Check(name, Result.PASSED, f"{name}Up")
 
@@ -70,7 +70,10 @@ def _pods(state: CinderState, name: str, component: str, deployment: JsonObject)
 
 
 def _volume_services(state: CinderState) -> Check:
-    """One working backend suffices, because each has a verdict of its own."""
+    """Check that a volume service is up and that volumes can be placed.
+
+    One working backend suffices, because each has a verdict of its own.
+    """
     name = "VolumeServices"
     attached = [backend for backend in state.backends if not backend.deleting]
     if not attached:

@@ -44,7 +44,10 @@ class _Budget(NamedTuple):
         return self.idle + operations * self.per_operation
 
     def fitting(self, most: int) -> int:
-        """At least one operation runs, even if it may not fit."""
+        """Return how many operations, up to `most`, fit into the memory limit.
+
+        At least one operation runs, even if it may not fit.
+        """
         return max((count for count in range(1, most + 1) if self.needed_for(count) <= self.limit), default=1)
 
 
@@ -59,7 +62,10 @@ def backup_defaults(cinder: Cinder, target_options: Mapping[str, str]) -> dict[s
 
 
 def backup_env(target_options: Mapping[str, str]) -> list[JsonObject]:
-    """Have glibc return large buffers at once. Otherwise each of Cinder's threads keeps those of its compression."""
+    """Return the environment that has glibc release large buffers at once, if the backup target is on NFS.
+
+    Otherwise each of Cinder's threads keeps the buffers of its compression.
+    """
     return [{"name": "MALLOC_MMAP_THRESHOLD_", "value": str(MIB)}] if _is_nfs(target_options) else []
 
 

@@ -79,7 +79,10 @@ class StorageChange:
 
     @property
     def settings(self) -> str:
-        """Unlike the revision, this ignores edits of other fields."""
+        """A digest of the tested storage fields and the key's version.
+
+        Unlike the revision, this ignores edits of other fields.
+        """
         new = self.new.storage.model_dump(by_alias=True)
         return json_digest([[new.get(name) for name in _TESTED_FIELDS], self.key_version])[:16]
 
@@ -111,7 +114,10 @@ class StorageChange:
         return {path: running[paths[path]] for path in self.fields if path in paths}
 
     def needs_test(self, report: PodReport) -> bool:
-        """The monitor tests the running settings all the time, which may decide the change without a Job."""
+        """Whether the change must pass a test Job before it is rolled out.
+
+        The monitor tests the running settings all the time, which may decide the change without a Job.
+        """
         if not self.fields:
             return False
 

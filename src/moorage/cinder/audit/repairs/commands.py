@@ -32,13 +32,19 @@ def volume_action(client: Client, volume: Volume, body: JsonObject) -> str:
 
 
 def rbd(image: Image, *words: str) -> list[str]:
-    """The administrator's shell may lead to another cluster that has the same pool and image."""
+    """Build an `rbd` command, preceded by a check that the shell reaches the image's Ceph cluster.
+
+    The administrator's shell may lead to another cluster that has the same pool and image.
+    """
     is_its_cluster = f'test "$(ceph fsid)" = {shlex.quote(image.store.fsid)}'
     return [_check(is_its_cluster, "wrong Ceph cluster"), shlex.join(["rbd", *words])]
 
 
 def trash(image: Image) -> list[str]:
-    """Ceph also trashes an image that is open or has clones, and either can begin after the audit."""
+    """Build the commands that move an image to Ceph's trash, after checking that it is closed and has no clones.
+
+    Ceph also trashes an image that is open or has clones, and either can begin after the audit.
+    """
     path = shlex.quote(image.path)
     check_cluster, move = rbd(image, "trash", "mv", "--expires-at", TRASH_PERIOD, image.path)
     check_closed = _check(f"rbd status {path} | grep -q 'Watchers: none'", "it may be open")

@@ -46,7 +46,10 @@ def find_image(snapshot: Snapshot, facts: Facts) -> Repair:
 
 
 def record_size(snapshot: Snapshot, volume: Volume, image: Image) -> Repair:
-    """The size is rounded up, because an unmodified Cinder cuts the image to it."""
+    """Build the repair that extends a volume's record to the size of its image.
+
+    The size is rounded up, because an unmodified Cinder cuts the image to it.
+    """
     if volume.status not in ("available", "in-use"):
         return Repair(f"Repeat this once the volume is no longer {volume.status}, and before any backup or move")
 
@@ -75,7 +78,10 @@ def trash_deleted(image: Image) -> Repair:
 
 @or_what_is_unknown
 def compare_copy(snapshot: Snapshot, volume: Volume, copy: Image) -> Repair:
-    """A restored database can name the older of two images, so the record does not show which is current."""
+    """Advise comparing a volume's image with its copy before either is removed.
+
+    A restored database can name the older of two images, so the record does not show which is current.
+    """
     own = facts_of(snapshot, volume).image
     if own is None:
         raise Unproven(f"Keep it, because no other image of volume {volume.id} was seen")
@@ -89,7 +95,10 @@ def compare_copy(snapshot: Snapshot, volume: Volume, copy: Image) -> Repair:
 
 @or_what_is_unknown
 def finish_removal(storage: Storage, image: Image) -> Repair:
-    """The command names the image by its ID in Ceph's trash, so it cannot reach a new image of the same name."""
+    """Build the repair that finishes the interrupted removal of an image that no volume uses.
+
+    The command names the image by its ID in Ceph's trash, so it cannot reach a new image of the same name.
+    """
     if not image.is_exact:
         return _leave_alone(image)
 

@@ -82,7 +82,10 @@ def delete_leftover(snapshot: Snapshot, record: Volume) -> Repair:
 
 
 def _discard_ceph_copy(facts: Facts, source: Image) -> list[str]:
-    """The partial image would fail the next move."""
+    """Build the commands that trash the partial copy of an interrupted Ceph move, if there is one.
+
+    The partial image would fail the next move. Raise Unproven if the copy may have newer data.
+    """
     copies = [image for image in facts.copies if image.is_exact and not image.is_deleted]
     if not copies:
         return []
@@ -99,7 +102,11 @@ def _discard_ceph_copy(facts: Facts, source: Image) -> list[str]:
 
 
 def _discard_target(snapshot: Snapshot, volume: Volume, target: Facts) -> list[str]:
-    """Unlike a deletion, this request keeps the encryption key that the target shares with the volume."""
+    """Build the commands that discard a move's target by completing the move with an error.
+
+    Unlike a deletion, that request keeps the encryption key that the target shares with the volume. A target's image on
+    Ceph is moved to the trash first.
+    """
     proof.require_listing(target)
     proof.require_detached(target.volume)
     proof.require_own_image(target)

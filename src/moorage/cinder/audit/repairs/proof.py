@@ -67,7 +67,10 @@ def require_whole_image(facts: Facts) -> Image:
 
 
 def require_stopped(snapshot: Snapshot, volume: Volume) -> None:
-    """Age alone proves nothing, because a large volume takes hours to copy."""
+    """Raise Unproven unless the volume's operation was interrupted, or the user has stated that it has stopped.
+
+    Age alone proves nothing, because a large volume takes hours to copy.
+    """
     if snapshot.assumes_stopped or was_interrupted(snapshot, volume):
         return
 

@@ -69,7 +69,10 @@ def reassign_volumes(snapshot: Snapshot, old: str) -> Repair:
 def _moorage(
     snapshot: Snapshot, advice: str, action: Action, words: list[str], placeholders: tuple[str, ...] = ()
 ) -> Repair:
-    """Cinder's API does not show the namespace in which it runs."""
+    """Build a repair that runs a `moorage cinder` command, with a placeholder if the namespace is unknown.
+
+    Cinder's API does not show the namespace in which it runs.
+    """
     namespace = snapshot.client.namespace
     command = shlex.join(["moorage", "cinder", words[0], "-n", namespace or "NAMESPACE", *words[1:]])
     return Repair(advice, action, [command], placeholders if namespace else ("NAMESPACE", *placeholders))

@@ -106,7 +106,10 @@ def _finish_deletion(snapshot: Snapshot, facts: Facts) -> Repair:
 
 
 def _reset(snapshot: Snapshot, facts: Facts) -> Repair:
-    """These operations start only from a usable volume, and overwrite none of its data."""
+    """Build the repair that resets a volume's status after a failed or stuck extension, upload or backup.
+
+    These operations start only from a usable volume, and overwrite none of its data.
+    """
     volume = facts.volume
     if facts.presence is not Presence.UNSUPPORTED:
         image = proof.require_whole_image(facts)

@@ -45,7 +45,10 @@ def queue_kind(quorum: bool, durable: bool = False) -> dict[str, Any]:
 
 
 def refusal(connection: Any, kind: dict[str, Any]) -> str | None:
-    """Declare and delete a queue. It expires if this process is killed in between."""
+    """Return why the broker refuses a queue of this kind, or None if it accepts one.
+
+    This declares and deletes a test queue, which expires if this process is killed in between.
+    """
     name, channel = f"{TOPIC}_fanout_{uuid.uuid4().hex}", connection.channel()
     try:
         channel.queue_declare(name, **{**kind, "arguments": {**kind["arguments"], "x-expires": 60_000}})
@@ -60,7 +63,10 @@ def refusal(connection: Any, kind: dict[str, Any]) -> str | None:
 
 
 def conflict(connection: Any, conf: Any, kind: dict[str, Any]) -> str | None:
-    """Declare the exchange and the scheduler's queue again if they exist, which fails if their type differs."""
+    """Describe an existing exchange or scheduler queue that is for another queue type, or return None.
+
+    This declares each of them again if it exists, which fails if its type differs.
+    """
     options, exchange = conf.oslo_messaging_rabbit, conf.control_exchange
     shared = {"durable": kind["durable"], "auto_delete": options.amqp_auto_delete}
     declarations = (

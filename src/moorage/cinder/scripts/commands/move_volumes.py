@@ -46,7 +46,7 @@ class Storage:
     share: str | None = None
 
     def obstacle(self, volume: Facts) -> str:
-        """Say why this storage may not have the volume's current data, or return ""."""
+        """Return why this storage may not have the volume's current data, or "" if nothing suggests that."""
         image = self.name_template % volume["name_id"]
         if image not in self.images:
             return f"the backend's storage has no {image}"

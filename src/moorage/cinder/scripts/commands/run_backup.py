@@ -8,7 +8,10 @@ from typing import Any
 
 
 def report_stopped(conf: Any) -> None:
-    """The schedulers ignore this service's heartbeat. They would keep sending it backups, which block their volumes."""
+    """Report to the schedulers that this backup service is down.
+
+    They ignore this service's heartbeat, so they would keep sending it backups, which block their volumes.
+    """
     import_module("cinder.rpc").init(conf)  # the service has closed its connection
     context = import_module("cinder.context").get_admin_context()
     scheduler = import_module("cinder.scheduler.rpcapi").SchedulerAPI()

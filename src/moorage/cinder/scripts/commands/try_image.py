@@ -57,7 +57,10 @@ def key_faults(key_type: str) -> Iterator[str]:
 
 
 def scheduler_faults(conf: Any) -> Iterator[str]:
-    """The scheduler itself cannot be created, because it would query a schema that is not migrated yet."""
+    """Import the scheduler's code, and yield a fault for the configured filters and weighers that the image lacks.
+
+    The scheduler itself cannot be created, because it would query a schema that is not migrated yet.
+    """
     import_module("cinder.scheduler.manager")
     import_module("cinder.scheduler.host_manager")  # registers the options
     import_class = import_module("oslo_utils.importutils").import_class
@@ -92,7 +95,10 @@ def schema_faults(revisions: tuple[str, ...]) -> Iterator[str]:
 
 
 def version_faults(services: list[Any]) -> Iterator[str]:
-    """Cinder addresses each type of service in the lowest version that one of that type has registered."""
+    """Yield a fault for each RPC or object version in use that is newer than the image supports.
+
+    Cinder addresses each type of service in the lowest version that one of that type has registered.
+    """
     objects = import_module("cinder.objects.base").OBJ_VERSIONS.get_current()
     for name, client in _RPC_CLIENTS.items():
         rpc = getattr(import_module(f"cinder.{name}.rpcapi"), client).RPC_API_VERSION

@@ -135,7 +135,10 @@ def _key_type(keyring: str) -> str | None:
 
 
 def _rejected_key(user: str, key_type: str | None) -> Fault:
-    """A monitor responds to a forbidden key type as it does to a wrong key."""
+    """Build the fault for a key that Ceph rejects, with advice on its type if that is aes.
+
+    A monitor responds to a forbidden key type as it does to a wrong key.
+    """
     fix = f"compare userKey in the key Secret with `ceph auth get-key client.{user}`"
     if key_type == "aes":
         fix += ". If auth_allowed_ciphers in `ceph mon dump` lacks this key's type, aes, change to an aes256k key"

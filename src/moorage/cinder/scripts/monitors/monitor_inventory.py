@@ -44,7 +44,7 @@ _UNPLACED = "host IS NULL AND status <> 'error'"
 
 
 def utc_now() -> datetime:
-    """Cinder stores times in UTC, without a zone or fractions of a second."""
+    """Return the current time as Cinder stores it: in UTC, without a zone or fractions of a second."""
     return datetime.now(timezone.utc).replace(tzinfo=None, microsecond=0)  # noqa: UP017 - Python 3.10
 
 

@@ -14,7 +14,10 @@ CLOSE_TIMEOUT = 0.1
 
 
 def verify_each_host(connect: Function, transport: Any) -> Any:
-    """Kombu writes the first broker's name into the TLS options that all share, and then refuses the others."""
+    """Connect with a copy of the TLS options, so that each broker is verified against its own name.
+
+    Kombu writes the first broker's name into the TLS options that all share, and then refuses the others.
+    """
     if isinstance(transport.client.ssl, dict):
         transport.client.ssl = dict(transport.client.ssl)
     return connect(transport)
@@ -32,7 +35,10 @@ def drop_without_heartbeat(tick: Function, channel: Any, *args: Any, **kwargs: A
 
 @contextlib.contextmanager
 def _dropping_on(silence: type[Exception], connection: Any) -> Iterator[None]:
-    """Kombu keeps using a silent connection, or waits a whole timeout for each step of closing it."""
+    """Drop the connection if the block raises `silence`, and then raise that error again.
+
+    Kombu keeps using a silent connection, or waits a whole timeout for each step of closing it.
+    """
     try:
         yield
     except silence:

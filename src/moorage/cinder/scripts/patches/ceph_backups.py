@@ -43,7 +43,10 @@ def shared_image(backup: Backup) -> str:
 
 
 def recorded_image(backup: Backup) -> str:
-    """Cinder records the image once a backup of a Ceph volume has succeeded."""
+    """Return the name of the image in the backup's record, or "" if there is none.
+
+    Cinder records the image once a backup of a Ceph volume has succeeded.
+    """
     return json.loads(backup.service_metadata)["base"] if backup.service_metadata else ""
 
 
@@ -141,7 +144,10 @@ class Pool:
         return any(abs(created - start) < DAY for start in starts)
 
     def _finished_at(self, backup: Backup) -> float | None:
-        """The driver writes the volume's metadata after its data."""
+        """Return when the backup finished writing, or None if its metadata object is missing.
+
+        The driver writes the volume's metadata after its data.
+        """
         return self._written_at(metadata_object(backup))
 
     def _written_at(self, rados_object: str) -> float | None:
@@ -196,7 +202,11 @@ def back_up_to_own_image(copy: Function, driver: CephBackupDriver, backup: Backu
 
 
 def delete_own_data(delete: Function, driver: CephBackupDriver, backup: Backup, base_name: str | None = None) -> None:
-    """Given a name, the driver removes the backup's snapshot, and then the image unless it has another snapshot."""
+    """Delete a backup's data from its own images only, and finish any interrupted removal of them.
+
+    The driver is always given an image's name. It then removes the backup's snapshot, and then the image unless it has
+    another snapshot.
+    """
     with connected(driver, backup.container) as pool:
         for name in [base_name] if base_name else pool.images_to_delete_from(backup):
             try:
@@ -208,7 +218,10 @@ def delete_own_data(delete: Function, driver: CephBackupDriver, backup: Backup, 
 
 
 def back_up_in_turn(back_up: Function, driver: CephBackupDriver, backup: Backup, *args: Any, **kwargs: Any) -> Any:
-    """The API accepts two simultaneous requests for one volume, which would then write to the same image."""
+    """Run the backup under a lock for its volume.
+
+    The API accepts two simultaneous requests for one volume, which would then write to the same image.
+    """
     with import_module("oslo_concurrency.lockutils").lock(f"moorage-backup-{backup.volume_id}", external=True):
         return back_up(driver, backup, *args, **kwargs)
 
@@ -222,7 +235,11 @@ def start_from_parent(
     source_rbd_image: Any,
     volume_id: str,
 ) -> Any:
-    """Ceph applies the volume's changes to the image as it is, which a deleted or interrupted backup has changed."""
+    """Prepare an incremental backup so that it starts from exactly its parent's data, or refuse it.
+
+    Ceph applies the volume's changes to the image as it is. If a deleted or interrupted backup has changed the image,
+    this rolls it back to the parent's snapshot.
+    """
     if backup.parent_id not in _backup_ids(driver, source_rbd_image):
         refuse(
             f"backup {backup.parent_id} cannot be continued, because it is of a snapshot or the volume has moved"
@@ -250,7 +267,10 @@ def start_from_parent(
 def back_up_and_free(
     back_up: Function, driver: CephBackupDriver, backup: Backup, volume_file: Any, *args: Any, **kwargs: Any
 ) -> Any:
-    """A deletion cannot do this, because the service is connected to a volume only while it backs that up."""
+    """Back up a volume, and then remove the RBD snapshots that deleted backups have left on it.
+
+    A deletion cannot remove them, because the service is connected to a volume only while it backs that up.
+    """
     updates = back_up(driver, backup, volume_file, *args, **kwargs)
 
     existing = {other.id for other in _backups_of_same_volume(backup)}

@@ -103,7 +103,10 @@ class Pool:
 
 @contextlib.contextmanager
 def logging_errors(driver: CephVolumeDriver, name: str) -> Iterator[None]:
-    """A failed cleanup must not fail the deletion, or a move would keep pointing to the source that it has deleted."""
+    """Log and suppress the Ceph errors of a cleanup.
+
+    A failed cleanup must not fail the deletion, or a move would keep pointing to the source that it has deleted.
+    """
     try:
         yield
     except (driver.rbd.Error, driver.rados.Error):

@@ -49,7 +49,10 @@ def count_commit(_connection: Any) -> None:
 
 
 def _copied(value: Any) -> Any:
-    """Cinder's functions remove keys from their arguments."""
+    """Return a shallow copy of a plain dict, and any other value as it is.
+
+    Cinder's functions remove keys from their arguments.
+    """
     return dict(value) if type(value) is dict else value
 
 

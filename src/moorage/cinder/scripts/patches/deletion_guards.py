@@ -30,7 +30,7 @@ def can_open(ioctx: Any, name: str) -> bool:
 
 
 def finish_removal(ioctx: Any, name: str) -> None:
-    """Leave an image alone if it is whole or gone."""
+    """Finish the interrupted removal of an RBD image. Leave the image alone if it is whole or gone."""
     rbd = import_module("rbd")
     deadline = time.monotonic() + BUSY_SECONDS
 

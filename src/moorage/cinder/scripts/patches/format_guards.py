@@ -26,7 +26,10 @@ _extended_volume: ContextVar[Volume | None] = ContextVar("extended_volume", defa
 def connect_in_real_format(
     connect: Function, driver: NfsVolumeDriver, volume: Volume, *args: Any, **kwargs: Any
 ) -> Any:
-    """Have the driver inspect an encrypted qcow2 file. The LUKS file of an unpatched clone is rightly served as raw."""
+    """Connect a volume, hiding the recorded format of an encrypted qcow2 file so that the driver inspects the file.
+
+    The LUKS file of an unpatched clone is rightly served as raw.
+    """
     path = os.path.join(driver._local_volume_dir(volume), driver.get_active_image_from_info(volume))
     if _is_encrypted_qcow2(volume, path):
         volume = volume.obj_clone()

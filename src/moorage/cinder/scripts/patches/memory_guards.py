@@ -48,7 +48,10 @@ class Spool:
         self._file.write(bytes.fromhex("".join(checksums)))
 
     def __getitem__(self, index: int) -> str:
-        """A block beyond the end has the checksum "", so it counts as changed."""
+        """Return a block's checksum in hexadecimal.
+
+        A block beyond the end has the checksum "", so it counts as changed.
+        """
         self._file.seek(index * _SHA256_BYTES)
         return self._file.read(_SHA256_BYTES).hex()
 

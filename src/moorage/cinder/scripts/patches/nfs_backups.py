@@ -122,7 +122,10 @@ def restore_after_check(
 
 
 def stay_in_export(choose_folder: Function, driver: NfsBackupDriver, backup: Backup, container: str | None) -> Any:
-    """The user chooses the container, and the driver joins it to the export's path."""
+    """Let the driver choose the backup's folder, but refuse a container that is absolute or contains `..`.
+
+    The user chooses the container, and the driver joins it to the export's path.
+    """
     folder = PurePath(container or "")
     if folder.is_absolute() or ".." in folder.parts:
         refuse("container must be a folder inside the backup export; leave it out, or give a relative path without ..")
@@ -131,7 +134,10 @@ def stay_in_export(choose_folder: Function, driver: NfsBackupDriver, backup: Bac
 
 
 def delete_unless_parent(delete: Function, api: Any, context: Any, backup: Backup, *args: Any, **kwargs: Any) -> None:
-    """Cinder looks for incremental backups only in the caller's project, which for an administrator is another one."""
+    """Delete a backup, unless it is on NFS and has an incremental backup in any project.
+
+    Cinder looks for incremental backups only in the caller's project, which for an administrator is another one.
+    """
     is_on_nfs = (backup.service or "").startswith(DRIVER_MODULE)
     if is_on_nfs and _backups(parent_id=backup.id):
         context.authorize("backup:delete", target_obj=backup)
@@ -141,7 +147,10 @@ def delete_unless_parent(delete: Function, api: Any, context: Any, backup: Backu
 
 
 def delete_fully(delete: Function, driver: NfsBackupDriver, backup: Backup) -> None:
-    """The driver reports success if it cannot list the files, as during an outage of the server."""
+    """Delete a backup, and fail if any of its files are left or they cannot be listed.
+
+    The driver reports success if it cannot list the files, as during an outage of the server.
+    """
     delete(driver, backup)
 
     if backup.service_metadata:

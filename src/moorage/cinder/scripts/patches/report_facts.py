@@ -37,7 +37,10 @@ def initialize_with_start(initialize: Function, manager: Any, *args: Any, **kwar
 
 
 def list_images(list_whole: Function, driver: CephVolumeDriver, cinder_volumes: list[Volume], *args: Any) -> Any:
-    """The driver reads every image for any page, so it costs nothing to ask for all."""
+    """List a page of the pool's images with the audit's facts, including images whose removal has not finished.
+
+    The driver reads every image for any page, so it costs nothing to ask it for all.
+    """
     rbd = import_module("cinder.volume.drivers.rbd")
     entries = list_whole(driver, cinder_volumes, None, sys.maxsize, 0, [], [])
     whole = {entry["reference"]["source-name"] for entry in entries}
@@ -69,7 +72,10 @@ def _format_of(first_bytes: bytes) -> str:
 
 
 def _facts_of(image: Any) -> dict[str, int]:
-    """A client that opens an image read-only, as this one does, is not among its watchers."""
+    """Return an image's size in bytes, and its numbers of watchers, clones and users' snapshots.
+
+    A client that opens an image read-only, as this one does, is not among its watchers.
+    """
     facts = {"bytes": image.size(), "watchers": len(list(image.watchers_list())), "clones": 0, "snapshots": 0}
 
     for snapshot in list(image.list_snaps()):
@@ -85,7 +91,10 @@ def _facts_of(image: Any) -> dict[str, int]:
 
 
 def list_files(driver: NfsVolumeDriver, volumes: list[Volume], *paging: Any) -> Any:
-    """The NFS driver has no list of its own."""
+    """List a page of the files on the mounted exports as manageable volumes, with the audit's facts.
+
+    The NFS driver has no list of its own.
+    """
     if not driver._mounted_shares:
         raise import_module("cinder.exception").NfsNoSharesMounted
 

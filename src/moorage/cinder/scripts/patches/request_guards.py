@@ -65,7 +65,7 @@ def _forget_restore(manager: Any, volume_id: str) -> None:
 
 
 def clean_up_every_restore(clean_up: Function, manager: Any, ctxt: Any) -> None:
-    """At the start of the service, also fail the interrupted restores that no backup's record names."""
+    """Run Cinder's cleanup at startup, and then fail the interrupted restores that no backup's record names."""
     clean_up(manager, ctxt)
     if manager._process_number != 1:  # Cinder leaves the cleanup to the first worker
         return

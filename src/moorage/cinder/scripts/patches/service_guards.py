@@ -13,7 +13,10 @@ DRIVER_WAIT = 20
 
 
 def switch_and_store(switch: Function, controller: Any, req: Any, *args: Any, **kwargs: Any) -> Any:
-    """For `openstack volume service set`, Cinder reports success, but saves the row unchanged."""
+    """Enable or disable a service, and store the change if Cinder has not.
+
+    For `openstack volume service set`, Cinder reports success, but saves the row unchanged.
+    """
     response = switch(controller, req, *args, **kwargs)  # raises unless the request is valid and authorized
 
     context = req.environ["cinder.context"]
@@ -38,8 +41,9 @@ def start_and_report(start: Function, manager: Any) -> None:
 
 
 def await_driver(start_setup: Function, manager: Any, ctxt: Any) -> None:
-    """The backup service sets up its driver in the background, so its first report can say that it is down.
+    """Start the backup driver's setup, and wait up to DRIVER_WAIT seconds for the driver to work.
 
+    The backup service sets up its driver in the background, so its first report can say that it is down.
     The schedulers would fail every backup until the next report, although the service has a heartbeat.
     """
     start_setup(manager, ctxt)

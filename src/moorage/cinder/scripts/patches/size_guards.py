@@ -64,7 +64,10 @@ def size_of(handle: Any) -> int:
 
 
 def ensure_room(handle: Any, size: int) -> None:
-    """A file grows when it is written to, but an RBD image does not."""
+    """Grow an RBD image to `size` bytes if it is smaller.
+
+    A file grows when it is written to, but an RBD image does not.
+    """
     if is_rbd(handle) and size_of(handle) < size:
         handle.rbd_image.resize(size)
 
@@ -80,7 +83,10 @@ def grow_only(image: Any, size: int) -> None:
 
 
 def refuse_outdated_size(volume_id: str, record: Backup | Volume, stored_bytes: int) -> None:
-    """The copy would get the same wrong record. The NFS driver refuses such a volume by itself."""
+    """Refuse to copy a volume that is larger on its storage than its record says.
+
+    The copy would get the same wrong record. The NFS driver refuses such a volume by itself.
+    """
     header = MAX_HEADER if record.encryption_key_id else 0
     needed_gib = math.ceil((stored_bytes - header) / GIB)
 
@@ -92,7 +98,11 @@ def refuse_outdated_size(volume_id: str, record: Backup | Volume, stored_bytes: 
 
 
 def move_unless_outdated(move: Function, manager: Any, ctxt: Any, volume: Volume, *args: Any, **kwargs: Any) -> Any:
-    """This also covers an attached volume, which Nova copies."""
+    """Move a volume, unless its RBD image is larger than its record says.
+
+    The check also covers an attached volume, which Nova copies. During the move, `move_whole` can see whether the
+    source is a raw file.
+    """
     rbd = import_module("cinder.volume.drivers.rbd")
     if isinstance(manager.driver, rbd.RBDDriver):
         with rbd.RBDVolumeProxy(manager.driver, volume.name, read_only=True) as image:
@@ -125,7 +135,10 @@ def move_whole(copy: Function, src: Any, dest: Any, size_in_m: int, *args: Any, 
 def rename_unless_taken(
     rename: Function, driver: NfsVolumeDriver, ctxt: Any, volume: Volume, new_volume: Volume, *args: Any, **kwargs: Any
 ) -> Any:
-    """If two backends reach one directory, the NFS driver renames the copy over its source, and then deletes that."""
+    """Let the driver rename a moved volume's file, unless that name is taken. In that case, record the copy's name.
+
+    If two backends reach one directory, the NFS driver renames the copy over its source, and then deletes that.
+    """
     if os.path.exists(driver.local_path(new_volume).replace(new_volume.id, volume.id)):
         return {"_name_id": new_volume.name_id, "provider_location": new_volume.provider_location}
 
@@ -144,7 +157,10 @@ def back_up_unless_outdated(
 def back_up_whole(
     copy: Function, driver: CephBackupDriver, backup: Backup, src_volume: Any, src_name: str, length: int
 ) -> None:
-    """The driver copies a snapshot or a file itself. Ceph copies any other volume, with its real size."""
+    """Back up the source's real size instead of `length`.
+
+    This is for a snapshot or a file, which the driver copies itself. Ceph copies any other volume, with its real size.
+    """
     copy(driver, backup, src_volume, src_name, size_of(src_volume))
 
 
@@ -167,7 +183,10 @@ def transfer_whole(
 def grow_to_record(
     _resize: Function, driver: CephBackupDriver, backup: Backup, restore_vol: Any, restore_length: int, src_pool: str
 ) -> None:
-    """After Ceph has copied a backup, the driver would resize the volume to its record."""
+    """Grow a restored volume to its recorded size, but never shrink it.
+
+    This replaces the driver's own step, which would resize the volume to its record after Ceph has copied a backup.
+    """
     ensure_room(restore_vol, restore_length)
 
 
@@ -181,15 +200,19 @@ def restore_whole(
     *args: Any,
     **kwargs: Any,
 ) -> None:
-    """A backup on NFS is complete, but its restore would fail at the end of a smaller image, after overwriting it."""
+    """Grow an RBD image to the end of the backup's data if necessary, and then restore the backup.
+
+    A backup on NFS is complete, but its restore would fail at the end of a smaller image, after overwriting it.
+    """
     ends = [chunk["offset"] + chunk["length"] for item in metadata["objects"] for chunk in item.values()]
     ensure_room(volume_file, max(ends, default=0))
     restore(driver, backup, volume_id, metadata, volume_file, *args, **kwargs)
 
 
 def open_without_truncating(path: str, mode: str = "r") -> IO[Any]:
-    """Cinder opens a volume with mode "wb", which is harmless on a block device but empties a file on NFS.
+    """Open a file, using mode "r+b" in place of "wb" so that it keeps its size.
 
+    Cinder opens a volume with mode "wb", which is harmless on a block device but empties a file on NFS.
     It then skips zeros, and whatever lies beyond the backup. The volume would end after its last byte of data.
     """
     return open(path, "r+b" if mode == "wb" else mode)
@@ -198,8 +221,9 @@ def open_without_truncating(path: str, mode: str = "r") -> IO[Any]:
 def restore_zeros_too(
     restore: Function, manager: Any, context: Any, backup: Backup, volume: Volume, volume_is_new: bool
 ) -> None:
-    """Cinder skips zeros when it restores into a new volume. In older releases, that corrupts the volume.
+    """Restore a backup, and have it write zeros too unless this release skips them correctly.
 
+    Cinder skips zeros when it restores into a new volume. In older releases, that corrupts the volume.
     The Ceph driver shifts the later data, and the NFS driver keeps data that an incremental backup has zeroed.
     """
     fixed_in = (28, 2) if manager.driver_name.endswith("CephBackupDriver") else (29,)

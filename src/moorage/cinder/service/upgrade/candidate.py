@@ -42,7 +42,10 @@ class Candidate:
 def candidate_of(
     cinder: Cinder, deployments: Sequence[JsonObject], sync: JsonObject | None, trial: JsonObject | None
 ) -> Candidate | None:
-    """The arguments are the Cinder's own Deployments and Jobs."""
+    """Return the declared image as a candidate if it must still pass its trial, or else None.
+
+    `deployments`, `sync` and `trial` are the Cinder's own Deployments and Jobs.
+    """
     image = cinder.spec.image
     running = running_images(deployments)
     if not running:
@@ -72,7 +75,10 @@ def running_images(deployments: Sequence[JsonObject]) -> dict[str, Image]:
 
 
 def _fallback(cinder: Cinder, running: dict[str, Image]) -> Cinder | None:
-    """An unfinished rollout must not advance, and a database that was restored for a downgrade must not be migrated."""
+    """Return the Cinder with its running image and installed release, or None if falling back is unsafe.
+
+    An unfinished rollout must not advance, and a database that was restored for a downgrade must not be migrated.
+    """
     installed = cinder.status.installed_release
     if len(running) > 1 or cinder.status.target_release:
         return None

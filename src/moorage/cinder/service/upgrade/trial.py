@@ -70,7 +70,10 @@ def held_image(state: CinderState) -> HeldChange | None:
 
 
 def _advance(state: CinderState, candidate: Candidate) -> Step:
-    """The Job does not test the running image. A migration cannot be undone, so no failing image is a repair."""
+    """Return the next step of the candidate image's trial Job.
+
+    The Job does not test the running image. A migration cannot be undone, so no failing image is a repair.
+    """
     run = state.run_of(f"{state.name}-{TRIAL}")
     return run.advance(_job(state, candidate), state.now, was_rejected=bool(candidate.rejection))
 
@@ -85,7 +88,7 @@ def _job(state: CinderState, candidate: Candidate) -> JsonObject:
 
 
 def _keyrings(state: CinderState) -> Iterator[bytes]:
-    """Leave out a key that fails with the running image too."""
+    """Yield the keyrings of the backends and the backup target, except keys that fail with the running image too."""
     for backend in state.backends:
         if backend.projected and backend.service.get("reason") != _KEY_FAILS:
             yield state.mounted.get(backend.name, {}).get("keyring", b"")
@@ -98,7 +101,7 @@ def _keyrings(state: CinderState) -> Iterator[bytes]:
 
 
 def _drivers(state: CinderState) -> list[str]:
-    """Leave out a driver that the running image lacks too."""
+    """List the drivers that the new image needs, except those that the running image lacks too."""
     drivers = {
         f"{backend.text('type')} volume"
         for backend in state.backends
