@@ -48,7 +48,7 @@ def trash(image: Image) -> list[str]:
     path = shlex.quote(image.path)
     check_cluster, move = rbd(image, "trash", "mv", "--expires-at", TRASH_PERIOD, image.path)
     check_closed = _check(f"rbd status {path} | grep -q 'Watchers: none'", "it may be open")
-    check_clones = _check(f'test -z "$(rbd children --all {path})"', "it has clones")
+    check_clones = _check(f'clones=$(rbd children --all {path}) && test -z "$clones"', "it may have clones")
     return [check_cluster, check_closed, check_clones, move]
 
 
