@@ -86,7 +86,7 @@ def go_json(value: Any, *, sort_keys: bool = False) -> str:
 def _float(value: float) -> str:
     """Format a float like Go's `%v`.
 
-    That uses the shortest digits, and an exponent of two digits below 1e-4 and from 1e6.
+    Go prints the shortest digits. Below 1e-4 and from 1e6, it uses an exponent of at least two digits.
     """
     text = repr(value)
     exponent = math.floor(math.log10(abs(value))) if value and math.isfinite(value) else 0

@@ -52,7 +52,7 @@ async def list_grants(
 
 
 async def is_complete(ctx: Context, caller: Caller, query: GrantQuery) -> bool:
-    """Whether the policy shows the caller any grant that matches, judged by the query alone.
+    """Whether the policy lets the caller see every grant that could match, judged by the query alone.
 
     The answer therefore reveals nothing about the grants that exist.
     """

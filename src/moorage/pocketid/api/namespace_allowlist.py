@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.pocketid.rest.models import Holder, nfc
 from moorage.pocketid.tenancy.client_conflicts import has_client
-from moorage.pocketid.tenancy.selection import admits, applies_to
+from moorage.pocketid.tenancy.namespaces import admits
+from moorage.pocketid.tenancy.selection import applies_to
 
 
 @dataclass(frozen=True, slots=True)

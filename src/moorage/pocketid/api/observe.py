@@ -25,7 +25,8 @@ from moorage.pocketid.rest.client import Api, NotFound, PocketID, PocketIDError,
 from moorage.pocketid.rest.models import Holder
 from moorage.pocketid.settings import settings
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM
-from moorage.pocketid.tenancy.selection import admits, bound_instance
+from moorage.pocketid.tenancy.namespaces import admits
+from moorage.pocketid.tenancy.selection import bound_instance
 from moorage.pocketid.types.api import KIND
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT

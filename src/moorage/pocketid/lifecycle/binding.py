@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.pocketid.rest.client import PocketID
-from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, select, trusts
+from moorage.pocketid.tenancy.namespaces import trusts
+from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, select
 from moorage.pocketid.types.api import PocketIDAPI
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient

@@ -13,7 +13,7 @@ from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
 from moorage.pocketid.lifecycle.client_factory import InstanceInfo, data_text, protected_secret_error
 from moorage.pocketid.rest.client import Access
-from moorage.pocketid.tenancy.selection import admits
+from moorage.pocketid.tenancy.namespaces import admits
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.client_access import ApiAccess
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient

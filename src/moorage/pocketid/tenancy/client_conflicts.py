@@ -12,8 +12,9 @@ from typing import Final
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of, status_of
 from moorage.pocketid.rest.models import nfc
 
+from .namespaces import trusts
 from .ownership import accepts_claims_from, age, is_credible_record, owns_object
-from .selection import home_instance, is_ready, same_server, trusts
+from .selection import home_instance, is_ready, same_server
 
 BY_CLAIM: Final = "pocketid-client-by-claim"
 BY_HOLDER: Final = "pocketid-client-by-holder"

@@ -9,7 +9,8 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.spelling import correction
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
-from .selection import applies_to, trusts
+from .namespaces import trusts
+from .selection import applies_to
 
 if TYPE_CHECKING:
     from moorage.runtime.context import Caches

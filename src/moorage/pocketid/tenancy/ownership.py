@@ -11,7 +11,8 @@ from collections.abc import Sequence
 
 from moorage.core.meta import JsonObject, is_terminating, key_of, status_of
 
-from .selection import home_instance, is_reached_at, is_ready, same_address, same_server, trusts
+from .namespaces import trusts
+from .selection import home_instance, is_reached_at, is_ready, same_address, same_server
 
 
 def owns_object(

@@ -14,6 +14,8 @@ from moorage.core.selectors import from_wire
 from moorage.pocketid.types.references import BoundInstance, LabelSelector
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
+from .namespaces import admits, trusts
+
 _LISTED: Final = 8
 _UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 """Generated IDs are unique across servers, unlike user-chosen ones."""
@@ -80,19 +82,6 @@ def is_bound(bound: BoundInstance, instance: JsonObject) -> bool:
 
 def is_bound_to(bound: BoundInstance, key: Key) -> bool:
     return key == Key(bound.namespace, bound.name)
-
-
-def admits(obj: JsonObject, namespace: str) -> bool:
-    """Whether an instance or API allows the namespace. Its own is always allowed."""
-    allowed = obj["spec"].get("allowedNamespaces")
-    return allowed is None or namespace == obj["metadata"]["namespace"] or namespace in allowed
-
-
-def trusts(instance: JsonObject, namespace: str) -> bool:
-    """Whether the namespace may create administrators and adopt existing objects."""
-    return namespace == instance["metadata"]["namespace"] or namespace in (
-        instance["spec"].get("adminNamespaces") or ()
-    )
 
 
 def selector_errors(selector: LabelSelector | None) -> Iterator[FieldError]:

@@ -14,7 +14,8 @@ from moorage.pocketid.lifecycle.client_factory import (
 )
 from moorage.pocketid.oidcclient.state import ClientState, Registration
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, find_conflict, has_client
-from moorage.pocketid.tenancy.selection import bound_instance, is_bound_to, trusts
+from moorage.pocketid.tenancy.namespaces import trusts
+from moorage.pocketid.tenancy.selection import bound_instance, is_bound_to
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.context import ReconcileContext
