@@ -5,7 +5,9 @@ import time
 
 import pytest
 from click.testing import CliRunner
-from tests.delegation.harness import configure, spiffe_id
+from tests.delegation.backups import ALICE, Backup, node
+from tests.delegation.harness import configure, running_service, spiffe_id
+from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
 
 from moorage.cli.delegation import command
 from moorage.core.errors import InputError, RefusedError, StorageError
@@ -85,6 +87,30 @@ async def test_restore_keeps_later_revocations(start, cloud, alice, options, fil
     assert await new.ctx.store.get(credentials.storage_key(deleted_key)) == [None]
     assert (await new.redeem(grants["magnum"], assertion=assertion)).error == (401, "invalid_client")
     assert (await new.redeem(grants["magnum"], assertion=new.assertion("magnum", iat=int(time.time()) + 1))).token
+
+
+async def test_assertion_used_after_the_backup_cannot_be_replayed(tmp_path, advance):
+    """The restored store has no record of its use."""
+    async with node(tmp_path) as old:
+        await old.register("vm", jwt=True)
+        grant = await old.grant(ALICE, "vm")
+        backup = await Backup.take(old)
+        assertion = old.assertion("vm")
+        assert (await old.redeem(grant, assertion=assertion)).token
+
+    await restore_backup(backup.target, backup.file, [backup.directory])
+    advance(2)
+
+    sections = {
+        "storage": {"path": backup.target.storage.path},
+        "delegation": {"audit_directory": backup.directory},
+        "oauth2": {"public_endpoint": backup.config.oauth2.public_endpoint},
+    }
+    async with running_service(STATIC_CLOUD, old.directory, facts=StaticKeystone(), **sections) as new:
+        replayed = await new.redeem(grant, assertion=assertion)
+        assert replayed.error == (401, "invalid_client")
+        assert "issued before the store was restored" in replayed.message
+        assert (await new.redeem(grant, assertion=new.assertion("vm"))).token
 
 
 @pytest.mark.e2e
