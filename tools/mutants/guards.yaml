@@ -182,6 +182,16 @@ moorage/cinder/scripts/size_guards.py:
         - "ensure_room: if is_rbd(handle) and size_of(handle) < size: -> if is_rbd(handle) and size_of(handle) <= size:"
         - "grow_only: if size >= stored: -> if size > stored:"
 
+# SPIFFE IDs and assertions
+moorage/delegation/spiffe/ids.py:
+  tests: [tests/delegation/spiffe/test_ids.py]
+moorage/delegation/spiffe/assertions.py:
+  tests: [tests/delegation/spiffe/test_assertions.py]
+  equivalent:
+    - reason: Without a key, joserfc raises MissingKeyError, which becomes the same refusal.
+      mutants:
+        - "verify_signature: if key is None: -> if key is None and False:"
+
 # A grant's rules and limits
 moorage/delegation/grants/rules.py:
   tests: [tests/delegation/tokens/test_grant_rules.py]

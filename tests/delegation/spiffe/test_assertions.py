@@ -10,7 +10,7 @@ from joserfc.util import urlsafe_b64decode, urlsafe_b64encode
 from structlog.testing import capture_logs
 
 from moorage.delegation.errors import ApiError
-from moorage.delegation.spiffe.assertions import verify_assertion
+from moorage.delegation.spiffe.assertions import MAX_LENGTH, verify_assertion
 
 HEAT = "spiffe://td/heat"
 URL = "https://delegation.test/v4/oauth2/default/token"
@@ -72,6 +72,7 @@ async def test_several_audiences_can_be_refused(ca, bundles):
     text = ca.jwt_svid(HEAT, [URL, "other"])
     await verify(text, bundles)
     await refused(text, bundles, assertion_single_audience=True)
+    await verify(ca.jwt_svid(HEAT, [URL]), bundles, assertion_single_audience=True)
 
 
 @pytest.mark.case("T47")
@@ -81,6 +82,7 @@ async def test_several_audiences_can_be_refused(ca, bundles):
     [
         (0, 300, verify),
         (0, 301, refused),
+        (0, 1, verify),
         (0, 0, refused),
         (60, 90, verify),
         (61, 90, refused),
@@ -149,6 +151,15 @@ async def test_malformed_or_oversized_text(ca, bundles):
         await refused(text, bundles)
 
 
+async def test_size_limit(ca, bundles):
+    texts = (ca.jwt_svid(HEAT, URL, x="x" * padding) for padding in range(5800, 5900))
+    by_length = {len(text): text for text in texts}
+
+    await verify(by_length[MAX_LENGTH], bundles)
+    longer = min(length for length in by_length if length > MAX_LENGTH)
+    assert await refused(by_length[longer], bundles) == "client authentication failed"
+
+
 @pytest.mark.case("T50")
 @pytest.mark.case("B66")
 async def test_missing_jti_names_the_spire_setting(ca, bundles):
@@ -164,6 +175,12 @@ async def test_replay_id_depends_on_subject_and_jti(ca, bundles):
     first = await replay_id(HEAT, jti="1")
     assert first == await replay_id(HEAT, jti="1", iss="other")
     assert first not in (await replay_id(HEAT, jti="2"), await replay_id(f"{HEAT}2", jti="1"))
+
+
+async def test_hash_fallback_tells_assertions_apart(ca, bundles):
+    texts = [ca.jwt_svid(subject, URL, jti=None) for subject in (HEAT, f"{HEAT}2")]
+    first, second = [await verify(text, bundles, assertion_jti="hash_fallback") for text in texts]
+    assert first.replay_id != second.replay_id
 
 
 async def test_hash_fallback_ignores_the_malleable_signature(ca, bundles):

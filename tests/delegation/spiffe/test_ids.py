@@ -1,3 +1,5 @@
+from urllib.parse import quote
+
 import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
@@ -35,11 +37,25 @@ def test_valid_pattern_keeps_its_spelling(text):
         *(f"spiffe://td/{path}" for path in BAD_PATHS + BAD_WILDCARDS),
         *(f"{prefix}/a" for prefix in BAD_PREFIXES),
     ],
-    ids=lambda text: text[:40],
+    ids=lambda text: quote(text[:40], safe="/:*@"),  # `make mutants` cannot select an ID that pytest has escaped
 )
 def test_malformed_text_is_refused(parse, text):
     with pytest.raises(ValueError):
         parse(text)
+
+
+def test_size_limit():
+    longest = "spiffe://td/".ljust(MAX_LENGTH, "a")
+    assert str(parse_id(longest)) == longest
+
+    with pytest.raises(ValueError, match="at most 2048 characters"):
+        parse_id(f"{longest}a")
+
+
+@pytest.mark.parametrize("path", BAD_WILDCARDS)
+def test_misplaced_wildcard_is_named(path):
+    with pytest.raises(ValueError, match="only as the whole last path segment"):
+        parse_pattern(f"spiffe://td/{path}")
 
 
 def test_presented_id_cannot_be_a_pattern():
