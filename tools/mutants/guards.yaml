@@ -192,6 +192,10 @@ moorage/delegation/spiffe/assertions.py:
       mutants:
         - "verify_signature: if key is None: -> if key is None and False:"
 
+# Authentication of clients and workloads
+moorage/delegation/workloads/tokens.py:
+  tests: [tests/delegation/workloads/test_token_rules.py]
+
 # A grant's rules and limits
 moorage/delegation/grants/rules.py:
   tests: [tests/delegation/tokens/test_grant_rules.py]
