@@ -196,6 +196,14 @@ moorage/delegation/spiffe/assertions.py:
 moorage/delegation/workloads/tokens.py:
   tests: [tests/delegation/workloads/test_token_rules.py]
 
+# Reading a backup
+moorage/app/backup/archive.py:
+  tests: [tests/cli/test_backup_archive.py]
+  functions: [read, _read_entries, _check_header, _problem, _describe]
+moorage/delegation/store/archive.py:
+  tests: [tests/delegation/store/test_archive.py]
+  functions: [read_archive, _check_header, _checksum, entries]
+
 # A grant's rules and limits
 moorage/delegation/grants/rules.py:
   tests: [tests/delegation/tokens/test_grant_rules.py]
