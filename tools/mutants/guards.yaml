@@ -193,6 +193,16 @@ moorage/delegation/spiffe/assertions.py:
         - "verify_signature: if key is None: -> if key is None and False:"
 
 # Authentication of clients and workloads
+moorage/delegation/clients/authentication.py:
+  tests: [tests/delegation/tokens/test_authentication_rules.py]
+  equivalent:
+    - reason: The name only keeps this rate limit apart from the others, and so does any other unused name.
+      mutants:
+        - "authenticate_svid: bucket = ('unregistered', spiffe_id) -> bucket = ('XXunregisteredXX', spiffe_id)"
+        - "use_assertion: ctx.limiter.charge(('replay', assertion.spiffe_id), ctx.default_limit) -> ctx.limiter.charge(('XXreplayXX', assertion.spiffe_id), ctx.default_limit)"
+    - reason: The test only narrows a type for mypy. A registered peer has a client.
+      mutants:
+        - "caller_from_svid: return Caller(AuthType.SVID, client_id=client.client_id if client and registered else '', spiffe_id=str(spiffe_id), is_resolver=any((matches(pattern, spiffe_id) for pattern in resolvers))) -> return Caller(AuthType.SVID, client_id=client.client_id if registered else '', spiffe_id=str(spiffe_id), is_resolver=any((matches(pattern, spiffe_id) for pattern in resolvers)))"
 moorage/delegation/workloads/tokens.py:
   tests: [tests/delegation/workloads/test_token_rules.py]
 
