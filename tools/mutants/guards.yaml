@@ -191,6 +191,19 @@ moorage/delegation/spiffe/assertions.py:
     - reason: Without a key, joserfc raises MissingKeyError, which becomes the same refusal.
       mutants:
         - "verify_signature: if key is None: -> if key is None and False:"
+moorage/delegation/spiffe/tls.py:
+  tests: [tests/delegation/spiffe/test_tls.py]
+  functions: [peer_id, _parse_peer, _new_context]
+  equivalent:
+    - reason: Both forms are None exactly if the client sent no certificate.
+      mutants:
+        - "ServerTls.peer_id: if ssl_object.getpeercert(binary_form=True) is None: -> if ssl_object.getpeercert(binary_form=False) is None:"
+    - reason: A new context has only VERIFY_X509_TRUSTED_FIRST, which OpenSSL applies in any case.
+      mutants:
+        - "ServerTls._new_context: context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN -> context.verify_flags = ssl.VERIFY_X509_PARTIAL_CHAIN"
+moorage/delegation/spiffe/bundles.py:
+  tests: [tests/delegation/spiffe/test_tls.py, tests/delegation/spiffe/test_bundles.py]
+  functions: [svid_id, check]
 
 # Authentication of clients and workloads
 moorage/delegation/clients/authentication.py:

@@ -75,6 +75,31 @@ async def test_last_good_bundle_is_used_until_it_is_stale(ca, bundles, time_mach
     bundles.check()
 
 
+async def test_nothing_is_trusted_before_the_first_refresh(bundles):
+    with pytest.raises(Unavailable, match="trust bundle"):
+        TrustBundles(bundles.options).check()
+
+
+async def test_stale_bundle_is_reported_with_its_cause(bundles, time_machine):
+    def cause():
+        with pytest.raises(Unavailable) as caught:
+            bundles.check()
+        return caught.value.detail
+
+    time_machine.move_to(int(time.time()), tick=False)
+    await bundles.refresh()
+    time_machine.shift(bundles.options.bundle_max_stale)
+    bundles.check()
+
+    time_machine.shift(1)
+    assert "spiffe.bundle_max_stale" in cause()
+
+    bundles.options.bundle_file.unlink()
+    with pytest.raises(Unavailable):
+        await bundles.jwt_key("unknown")
+    assert "spiffe.bundle_file" in cause()
+
+
 async def test_unknown_kid_forces_one_refresh_per_ten_seconds(bundles, other_ca, time_machine):
     time_machine.move_to(time.time(), tick=False)
     kid = other_ca.jwt_key.thumbprint()

@@ -1,6 +1,8 @@
 import ssl
 import time
+from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import Mock
 
 import pytest
 from cryptography import x509
@@ -10,7 +12,7 @@ from tests.delegation.spiffe.handshakes import assert_refused, handshake
 
 from moorage.core.errors import InputError
 from moorage.delegation.config import CertificateOptions
-from moorage.delegation.errors import Unavailable
+from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.spiffe.tls import ServerTls
 
 HEAT = "spiffe://td/heat"
@@ -40,9 +42,67 @@ def client_context(ca, svid=None):
     return context
 
 
+@pytest.fixture
+def intermediate(ca, other_ca):
+    """An authority whose certificate `ca` has signed."""
+    own = other_ca.certificate
+    builder = x509.CertificateBuilder().issuer_name(ca.certificate.subject).subject_name(own.subject).serial_number(1)
+    builder = builder.not_valid_before(own.not_valid_before_utc).not_valid_after(own.not_valid_after_utc)
+    for item in own.extensions:
+        builder = builder.add_extension(item.value, item.critical)
+    return replace(other_ca, certificate=builder.public_key(own.public_key()).sign(ca.ca_key.private_key, SHA256()))
+
+
+def pem(*authorities):
+    return b"".join(item.certificate.public_bytes(Encoding.PEM) for item in authorities)
+
+
 def test_client_certificate_is_optional(tls, ca, heat):
     assert tls.peer_id(handshake(tls, client_context(ca))[0], time.time()) is None
     assert str(tls.peer_id(handshake(tls, client_context(ca, heat))[0], time.time())) == HEAT
+
+
+def test_only_a_listener_with_bundles_identifies_a_client(tls, certificate, ca, heat):
+    connection, _ = handshake(tls, client_context(ca, heat))
+
+    assert ServerTls(certificate, None).peer_id(connection, time.time()) is None
+    assert tls.peer_id(None, time.time()) is None
+
+
+def test_certificate_without_a_verified_chain_is_refused(tls, monkeypatch):
+    """OpenSSL keeps no chain for a resumed session."""
+    monkeypatch.setattr("moorage.delegation.spiffe.tls._verified_chain", lambda _connection: [])
+
+    assert_refused(tls, Mock(ssl.SSLObject))
+
+
+def test_svid_is_valid_from_its_first_to_its_last_second(tls, ca, heat):
+    leaf = x509.load_pem_x509_certificate(heat[0].read_bytes())
+    first, last = leaf.not_valid_before_utc.timestamp(), leaf.not_valid_after_utc.timestamp()
+    connection, _ = handshake(tls, client_context(ca, heat))
+
+    for now in (first, last):
+        assert str(tls.peer_id(connection, now)) == HEAT
+    for now in (first - 1, last + 1):
+        with pytest.raises(ApiError, match="expired or not yet valid"):
+            tls.peer_id(connection, now)
+
+
+@pytest.mark.parametrize("trusted", ["the root", "the intermediate", "both, and then only the intermediate"])
+async def test_svid_of_an_intermediate_ca_is_accepted(tls, ca, intermediate, bundles, tmp_path, trusted):
+    async def trust(*authorities):
+        bundles.options.bundle_file.write_bytes(pem(*authorities))
+        await bundles.refresh()
+
+    cert_file, key_file = intermediate.x509_svid(HEAT, tmp_path / "heat")
+    cert_file.write_bytes(cert_file.read_bytes() + pem(intermediate))
+    await trust(*{"the root": [ca], "the intermediate": [intermediate]}.get(trusted, [ca, intermediate]))
+
+    connection, _ = handshake(tls, client_context(ca, (cert_file, key_file)))
+    if trusted.startswith("both"):
+        await trust(intermediate)
+
+    assert str(tls.peer_id(connection, time.time())) == HEAT
 
 
 def test_public_listener_asks_for_no_certificate(certificate, ca, heat):
@@ -66,9 +126,10 @@ def test_foreign_or_malformed_id(tls, ca, tmp_path, name):
         x509.SubjectAlternativeName([x509.DNSName("heat.test")]),
         x509.BasicConstraints(ca=True, path_length=None),
         x509.KeyUsage(True, False, False, False, False, True, False, False, False),
+        x509.KeyUsage(True, False, False, False, False, False, True, False, False),
         x509.KeyUsage(False, False, False, False, True, False, False, False, False),
     ],
-    ids=["two URIs", "no URI", "CA", "keyCertSign", "no digitalSignature"],
+    ids=["two URIs", "no URI", "CA", "keyCertSign", "cRLSign", "no digitalSignature"],
 )
 def test_certificate_that_is_not_an_svid(tls, ca, heat, replacement):
     leaf = x509.load_pem_x509_certificate(heat[0].read_bytes())
