@@ -218,6 +218,13 @@ moorage/delegation/clients/authentication.py:
         - "caller_from_svid: return Caller(AuthType.SVID, client_id=client.client_id if client and registered else '', spiffe_id=str(spiffe_id), is_resolver=any((matches(pattern, spiffe_id) for pattern in resolvers))) -> return Caller(AuthType.SVID, client_id=client.client_id if registered else '', spiffe_id=str(spiffe_id), is_resolver=any((matches(pattern, spiffe_id) for pattern in resolvers)))"
 moorage/delegation/workloads/tokens.py:
   tests: [tests/delegation/workloads/test_token_rules.py]
+moorage/delegation/workloads/keys.py:
+  tests: [tests/delegation/workloads/test_key_rules.py]
+  equivalent:
+    - reason: joserfc replaces `kty` with the type of the key's class.
+      mutants:
+        - "_load_rsa: return RSAKey.import_key({'kty': 'RSA', 'n': key.n, 'e': key.e}) -> return RSAKey.import_key({'kty': 'XXRSAXX', 'n': key.n, 'e': key.e})"
+        - "_load_ec: return ECKey.import_key({'kty': 'EC', 'crv': key.crv, 'x': key.x, 'y': key.y}) -> return ECKey.import_key({'kty': 'XXECXX', 'crv': key.crv, 'x': key.x, 'y': key.y})"
 
 # Reading a backup
 moorage/app/backup/archive.py:
