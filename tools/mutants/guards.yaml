@@ -121,7 +121,11 @@ moorage/runtime/reflector.py:
   functions: [relist, _clear, _resolve]
 moorage/runtime/lease.py:
   tests: [tests/runtime/test_late_requests.py, tests/runtime/test_lease.py]
-  functions: [_claim]
+  functions: [leading, check, left, acquire, hold, release, _vacate, attempt, _claim, _is_old]
+  equivalent:
+    - reason: A lost claim has just ended the leadership.
+      mutants:
+        - "Election.attempt: return won and self.leading -> return self.leading"
 moorage/http/client.py:
   tests: [tests/runtime/test_late_requests.py]
   functions: [_attempt]
