@@ -229,6 +229,14 @@ moorage/delegation/workloads/keys.py:
       mutants:
         - "_load_rsa: return RSAKey.import_key({'kty': 'RSA', 'n': key.n, 'e': key.e}) -> return RSAKey.import_key({'kty': 'XXRSAXX', 'n': key.n, 'e': key.e})"
         - "_load_ec: return ECKey.import_key({'kty': 'EC', 'crv': key.crv, 'x': key.x, 'y': key.y}) -> return ECKey.import_key({'kty': 'XXECXX', 'crv': key.crv, 'x': key.x, 'y': key.y})"
+moorage/delegation/workloads/login.py:
+  tests: [tests/delegation/workloads/test_login.py, tests/delegation/workloads/test_issuers.py]
+  functions: [log_in, _accepting_grants, _accepting_without_issuer, _accepts, _verified_shared_issuer, _check_validity]
+  equivalent:
+    - reason: The test only narrows a type for mypy. Without `[spiffe]`, there are no bundles and no subject is an SVID's.
+      mutants:
+        - "_verified_shared_issuer: if ctx.bundles and is_svid_subject(token.subject, ctx.config): -> if is_svid_subject(token.subject, ctx.config):"
+        - "_check_validity: if ctx.bundles and is_svid_subject(token.subject, ctx.config): -> if is_svid_subject(token.subject, ctx.config):"
 
 # Reading a backup
 moorage/app/backup/archive.py:

@@ -201,3 +201,20 @@ async def test_issuer_outage_selects_no_newer_grant_with_keys(restart, server, g
 
     assert (await log_in(node, "ada", github)).error == OUTAGE
     assert (await log_in(node, "ada", github, "unknown")).error == OUTAGE
+
+
+async def test_issuer_outage_leaves_an_older_grant_with_keys_usable(restart, server, github, ada):
+    node = await restart(**listing(server, uploaded_keys=True))
+    with_keys = await grant(node, ada, github.grantee())
+    await grant(node, ada, github.grantee(keys=[]))
+    server.response = lambda: web.Response(status=500)
+
+    assert grant_id(await log_in(node, "ada", github)) == with_keys["id"]
+
+
+async def test_issuer_outage_selects_no_paused_grant_with_keys(restart, server, github, ada):
+    await grant(await restart(), ada, github.grantee())
+    node = await restart(**listing(server))
+    server.response = lambda: web.Response(status=500)
+
+    assert (await log_in(node, "ada", github)).error == OUTAGE

@@ -4,6 +4,7 @@ import hashlib
 import hmac
 import json
 import time
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from joserfc.util import urlsafe_b64encode
@@ -28,9 +29,12 @@ from tests.delegation.workloads.members import member
 from moorage.delegation import metrics
 from moorage.delegation.api import facade
 from moorage.delegation.audit.reader import details
+from moorage.delegation.errors import ApiError, StoreRolledBack, Unavailable, WrongClock
 from moorage.delegation.workloads import keys
 
 REFUSED = (401, "unauthorized")
+UNAVAILABLE = (503, "temporarily_unavailable")
+BUILDER = {"name": "csi", "issuer": "spiffe", "subject": spiffe_id("builder")}
 
 
 @pytest.fixture
@@ -54,6 +58,7 @@ def bad_tokens(cluster, url):
         "longer subject": cluster.token(url, sub=f"{ACCOUNT}-other"),
         "another cluster's key": Issuer(kid=cluster.kid).token(url),
         "unknown key": Issuer().token(url),
+        "the key under another ID": cluster.token(url, header={"kid": "other"}),
         "key in the header": (forger := Issuer(kid=cluster.kid)).token(url, header={"jwk": forger.jwk}),
         "RS256 for an EC key": Issuer(kid=cluster.kid, algorithm="RS256").token(url),
         "none": with_header(good, {"alg": "none", "kid": cluster.kid}, lambda _: b"x"),
@@ -313,3 +318,60 @@ async def test_jwt_svid_is_single_use_and_has_one_audience(node, ada):
         Issuer("spiffe://cloud.test", subject, kid=node.authority.jwt_key.thumbprint()).token(url, lifetime=60),
     ):
         assert (await present(node, "ada", secret)).error == REFUSED
+
+
+async def test_only_an_authentic_jwt_svid_gets_a_reason(node, ada, cluster):
+    await grant(node, ada, BUILDER)
+    expired = node.authority.jwt_svid(BUILDER["subject"], audience(node, "ada"), exp=1)
+    forger = Issuer("spiffe://cloud.test", BUILDER["subject"], kid=node.authority.jwt_key.thumbprint())
+
+    assert "exp has passed" in (await present(node, "ada", expired)).message
+    assert (await log_in(node, "ada", forger)).body == (await log_in(node, "ada", cluster, "unknown")).body
+
+
+async def test_refused_attempts_of_a_grant_are_limited(restart, ada):
+    limit = {"login_rate_limit_burst_size": 2, "login_rate_limit_replenish_per_minute": 1}
+    node = await restart(workloads=CEILING | limit)
+    await grant(node, ada, BUILDER)
+    svid = node.authority.jwt_svid(BUILDER["subject"], audience(node, "ada"))
+
+    assert [(await present(node, "ada", svid)).status for _ in range(3)] == [201, 401, 429]
+
+
+async def test_stale_bundle_is_an_outage(node, ada, monkeypatch):
+    await grant(node, ada, BUILDER)
+    svid = node.authority.jwt_svid(BUILDER["subject"], audience(node, "ada"))
+    monkeypatch.setattr(node.ctx.bundles, "check", Mock(side_effect=Unavailable("trust bundle", "stale")))
+
+    assert (await present(node, "ada", svid)).error == UNAVAILABLE
+
+
+async def test_log_names_workloads_that_are_turned_off(restart, cluster):
+    node = await restart(workloads={})
+
+    with capture_logs() as logs:
+        assert (await log_in(node, "ada", cluster)).error == REFUSED
+
+    [entry] = [entry for entry in logs if entry["event"] == "workload_refused"]
+    assert "turned off" in entry["reason"]
+
+
+async def test_node_with_a_wrong_clock_judges_no_token(node, granted, cluster, facts, monkeypatch):
+    monkeypatch.setattr(facts, "check_clock", AsyncMock(side_effect=WrongClock(600)))
+
+    assert (await log_in(node, "ada", cluster, exp=1)).error == UNAVAILABLE
+
+
+async def test_missing_grant_is_no_refusal_after_a_rollback(node, cluster, monkeypatch):
+    monkeypatch.setattr(node.ctx.rollback, "detected", True)
+    monkeypatch.setattr(node.ctx.rollback, "check", AsyncMock(side_effect=StoreRolledBack()))
+
+    assert (await log_in(node, "ada", cluster)).error == UNAVAILABLE
+
+
+@pytest.mark.parametrize("status", [500, 503])
+async def test_server_error_is_not_audited_as_a_refusal(node, granted, cluster, facts, monkeypatch, status):
+    monkeypatch.setattr(facts, "access", AsyncMock(side_effect=ApiError(status, "failed", "the read failed")))
+
+    assert (await log_in(node, "ada", cluster)).status == status
+    assert await node.events("service_grant.redeem") == []
