@@ -172,13 +172,13 @@ moorage/cinder/audit/repairs/volumes.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
 moorage/cinder/audit/repairs/images.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
-moorage/cinder/scripts/ceph_backups.py:
+moorage/cinder/scripts/patches/ceph_backups.py:
   tests: [tests/cinder/test_ceph_backups.py]
-moorage/cinder/scripts/nfs_backups.py:
+moorage/cinder/scripts/patches/nfs_backups.py:
   tests: [tests/cinder/test_nfs_backups.py]
-moorage/cinder/scripts/restore_checks.py:
+moorage/cinder/scripts/patches/restore_checks.py:
   tests: [tests/cinder/test_restore_checks.py]
-moorage/cinder/scripts/size_guards.py:
+moorage/cinder/scripts/patches/size_guards.py:
   tests: [tests/cinder/test_size_guards.py]
   equivalent:
     - reason: Resizing an image to its own size changes nothing.

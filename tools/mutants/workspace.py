@@ -72,6 +72,7 @@ def _prepare(folder: Path, module: Path, tests: list[str]) -> None:
     (folder / module).write_text(original.visit(_WithoutDecorators()).code)
 
     options = ["--assert=plain", "--tb=no", "--override-ini=addopts=", "--import-mode=importlib", "-pno:cacheprovider"]
+    options.append("--override-ini=tmp_path_retention_count=100000")  # or two workers race to delete old folders
     settings = {
         "source_paths": [str(module)],
         "pytest_add_cli_args_test_selection": ["-m=not (e2e or conformance or acceptance or soak)", *tests],
