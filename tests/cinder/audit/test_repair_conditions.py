@@ -298,6 +298,13 @@ def test_smaller_image_is_grown(store, expected):
     assert effects(image_repairs.grow_image(AVAILABLE, image(store=store, bytes=5))) == expected
 
 
+def test_smaller_file_is_grown_by_an_extension():
+    repair = image_repairs.grow_image(AVAILABLE, image(store=EXPORT, bytes=5))
+
+    assert effects(repair) == ADVICE
+    assert "extend" in repair.advice
+
+
 @pytest.mark.parametrize(("clones", "expected"), [(0, ["trash a/volume-v.deleted"]), (1, ADVICE)])
 def test_image_of_a_deleted_volume_is_trashed_once_it_has_no_clones(clones, expected):
     assert effects(image_repairs.trash_deleted(deleted(clones=clones))) == expected

@@ -4,6 +4,7 @@ import json
 import time
 from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 from joserfc import jws
@@ -13,7 +14,7 @@ from tests.delegation.static_keystone import DOMAIN
 from tests.delegation.tokens.world import ALICE, WORKLOAD, access, client, disabled, grant, outcome
 
 from moorage.delegation.config import MAX_TOKEN_LIFETIME
-from moorage.delegation.errors import ApiError, Unavailable
+from moorage.delegation.errors import ApiError, Unavailable, WrongClock
 from moorage.delegation.grants.models import ClientGrantee, Target, UserGrantee
 from moorage.delegation.identity.caller import AuthType
 from moorage.delegation.identity.models import ApplicationCredential, RevocationEvent, TokenCredential
@@ -221,6 +222,14 @@ async def test_token_is_valid_from_one_clock_skew_before_its_issue_until_its_exp
     advance(age)
 
     assert await world.roles_of(issued, **{"expiry_window": window} if window else {}) == expected
+
+
+async def test_validation_needs_a_correct_clock(world):
+    issued = await token(world)
+    world.keystone.check_clock = AsyncMock(side_effect=WrongClock(600))
+
+    with pytest.raises(WrongClock):
+        await verify(world.ctx, issued.text)
 
 
 async def resigned(world, issued, key=None, **changes):
