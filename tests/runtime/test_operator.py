@@ -22,7 +22,7 @@ from tests.waiting import until
 from moorage.apiserver.server import Server
 from moorage.core.backoff import Backoff
 from moorage.core.errors import ExternalError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.http.certificates import create_authority, issue
 from moorage.kube.client import Client
@@ -171,6 +171,42 @@ async def test_resync_reconciles_without_events(client: Client) -> None:
     await client.create(WIDGETS, widget("w", "stall"))
     async with running_operator(client, options=Options(pace=replace(QUICK, resync=0.05))) as operator:
         await until(lambda: _successes(operator) >= 5)
+
+
+@pytest.mark.parametrize(("poll", "is_resynced"), [(60.0, False), (3600.0, True)])
+async def test_resync_skips_an_object_that_polls_often_enough(
+    client: Client, monkeypatch: pytest.MonkeyPatch, poll: float, *, is_resynced: bool
+) -> None:
+    polling = replace(CONTROLLER, decide=lambda state: Done(after=poll if state.text == "poll" else None))
+    await client.create(WIDGETS, widget("polls", "poll"))
+    await client.create(WIDGETS, widget("waits"))
+
+    async with running_operator(client, [polling], Options(pace=replace(QUICK, resync=600.0))) as operator:
+        await until(lambda: ready(client, "polls"))
+        await until(lambda: ready(client, "waits"))
+        controller = operator.controllers["widget"]
+        await until(lambda: not controller.queue.working())
+
+        add_after = Mock()
+        monkeypatch.setattr(controller.queue, "add_after", add_after)
+        controller.resync_now()
+
+    resynced = {call.args[0].name for call in add_after.call_args_list}
+    assert resynced == ({"polls", "waits"} if is_resynced else {"waits"})
+
+
+async def test_own_write_enqueues_only_the_other_watchers(client: Client) -> None:
+    shared = Key("default", "shared")
+    both = [Key("default", "writer"), Key("default", "reader")]
+    spec = replace(CONTROLLER, watches=(Watch(CONFIG_MAPS, lambda obj, _: both if key_of(obj) == shared else ()),))
+
+    async with running_operator(client, [spec]) as operator:
+        controller = operator.controllers["widget"]
+        controller.queue.add_after = add_after = Mock()
+        write = controller.ctx.create(CONFIG_MAPS, {"metadata": {"name": "shared", "namespace": "default"}})
+        await controller.ctx.own_write((CONFIG_MAPS, shared), (WIDGETS, both[0]), write)
+
+    assert {call.args[0] for call in add_after.call_args_list} == {both[1]}
 
 
 def _successes(operator: Operator) -> float:

@@ -5,4 +5,4 @@ from datetime import UTC, datetime
 
 def format_timestamp(moment: datetime) -> str:
     """Format an aware time as RFC 3339 in UTC, with whole seconds."""
-    return moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return moment.astimezone(UTC).isoformat(timespec="seconds").removesuffix("+00:00") + "Z"

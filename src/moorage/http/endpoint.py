@@ -5,9 +5,10 @@ from __future__ import annotations
 import io
 import math
 import ssl
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from functools import partial
+from types import TracebackType
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
@@ -18,11 +19,13 @@ from aiohttp.payload import TOO_LARGE_BYTES_BODY
 from yarl import URL
 
 from .connector import Connector, mark_used
-from .errors import ConnectError, ResponseTooLarge, StaleConnection, translate_errors
+from .errors import AIOHTTP_ERRORS, ConnectError, ResponseTooLarge, StaleConnection, translated
 from .socks import SocksConnector
 
 _DNS_TTL: Final = 5
 _MAX_HEADER_BYTES: Final = 64 * 1024
+_FAILURES: Final = (StaleConnection, *AIOHTTP_ERRORS)
+_DISCONNECTS: Final = (aiohttp.ServerDisconnectedError, aiohttp.ClientOSError, ConnectionResetError)
 
 
 class Response(NamedTuple):
@@ -73,8 +76,7 @@ class Endpoint:
             max_field_size=_MAX_HEADER_BYTES,
         )
 
-    @asynccontextmanager
-    async def request(
+    def request(
         self,
         method: str,
         target: str,
@@ -85,8 +87,8 @@ class Endpoint:
         tls: ssl.SSLContext | None = None,
         server_name: str = "",
         fence: Callable[[], None] | None = None,
-    ) -> AsyncIterator[aiohttp.ClientResponse]:
-        """Send one request and yield its response once the headers have arrived.
+    ) -> AbstractAsyncContextManager[aiohttp.ClientResponse]:
+        """Send one request. Entering the result returns the response once its headers have arrived.
 
         Args:
             target: the percent-encoded path and query, appended unchanged to the base URL.
@@ -97,24 +99,20 @@ class Endpoint:
         """
         if self._session.closed:
             raise ConnectError("the client is closed")
-        try:
-            with translate_errors():
-                async with self._session.request(
-                    method,
-                    URL(self._base + target, encoded=True),
-                    headers=headers,
-                    data=io.BytesIO(body) if body and len(body) > TOO_LARGE_BYTES_BODY else body,
-                    ssl=tls or True,
-                    server_hostname=server_name or None,
-                    proxy=self._proxy,
-                    timeout=timeout,
-                    allow_redirects=False,
-                    middlewares=(partial(_attempt, fence),),
-                ) as response:
-                    yield response
-        except (StaleConnection, TimeoutError):
-            self.close_idle()  # the other idle connections are probably dead too
-            raise
+
+        pending = self._session.request(
+            method,
+            URL(self._base + target, encoded=True),
+            headers=headers,
+            data=io.BytesIO(body) if body and len(body) > TOO_LARGE_BYTES_BODY else body,
+            ssl=tls or True,
+            server_hostname=server_name or None,
+            proxy=self._proxy,
+            timeout=timeout,
+            allow_redirects=False,
+            middlewares=(partial(_attempt, fence),),
+        )
+        return _Exchange(self, pending)
 
     def close_idle(self) -> None:
         """Close the pooled connections, so that the next request opens a new one."""
@@ -124,22 +122,55 @@ class Endpoint:
         await self._session.close()
 
 
+class _Exchange:
+    """Translates the errors of one request. It is a class because a generator costs more CPU time."""
+
+    def __init__(self, endpoint: Endpoint, pending: AbstractAsyncContextManager[aiohttp.ClientResponse]) -> None:
+        self._endpoint = endpoint
+        self._pending = pending
+
+    async def __aenter__(self) -> aiohttp.ClientResponse:
+        try:
+            return await self._pending.__aenter__()
+        except _FAILURES as error:
+            raise self._handle(error) from None
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._pending.__aexit__(kind, error, traceback)
+        if isinstance(error, _FAILURES):
+            raise self._handle(error) from None
+
+    def _handle(self, error: BaseException) -> BaseException:
+        if isinstance(error, StaleConnection | TimeoutError):
+            self._endpoint.close_idle()  # the other idle connections are probably dead too
+        return error if isinstance(error, StaleConnection) else translated(error)
+
+
 def exact_timeout(total: float, connect: float) -> aiohttp.ClientTimeout:
     """Build a timeout that aiohttp does not round up, which could let a write outlast the leader's lease."""
     return aiohttp.ClientTimeout(total=total, connect=connect if connect < total else None, ceil_threshold=math.inf)
 
 
-async def read_response(response: aiohttp.ClientResponse, limit: int | None = None) -> Response:
+async def read_body(response: aiohttp.ClientResponse, limit: int | None = None) -> bytes:
     """Read the whole body. Raise ResponseTooLarge once it exceeds `limit` bytes after decompression."""
     body = bytearray()
-    async for chunk in response.content.iter_any():
+    while chunk := await response.content.readany():
         body += chunk
         if limit is not None and len(body) > limit:
             raise ResponseTooLarge(limit, response.status)
+    return bytes(body)
+
+
+async def read_response(response: aiohttp.ClientResponse, limit: int | None = None) -> Response:
+    """Read the headers, and the body as `read_body` does."""
+    body = await read_body(response, limit)
+
     headers = {name.decode("latin-1").lower(): value.decode("latin-1") for name, value in response.raw_headers}
     if "set-cookie" in headers:
         headers["set-cookie"] = "\n".join(response.headers.getall("Set-Cookie"))
-    return Response(response.status, headers, bytes(body))
+    return Response(response.status, headers, body)
 
 
 class _Request(aiohttp.ClientRequest):
@@ -161,10 +192,11 @@ async def _attempt(
     """Translate errors before aiohttp sees them. It would repeat any PUT or DELETE, and not all are idempotent."""
     assert isinstance(request, _Request)
     request.fence = fence
-    with translate_errors():
-        try:
-            return await handler(request)
-        except (aiohttp.ServerDisconnectedError, aiohttp.ClientOSError, ConnectionResetError):
-            if request.reused:
-                raise StaleConnection("the server closed the connection") from None
-            raise
+    try:
+        return await handler(request)
+    except _DISCONNECTS as error:
+        if request.reused:
+            raise StaleConnection("the server closed the connection") from None
+        raise translated(error) from None
+    except AIOHTTP_ERRORS as error:
+        raise translated(error) from None

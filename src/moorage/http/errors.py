@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Final
 
 import aiohttp
 from aiohttp.http import HttpProcessingError
@@ -47,33 +48,43 @@ class ResponseTooLarge(ReadError):
         super().__init__(f"the response is larger than {limit} bytes")
 
 
+AIOHTTP_ERRORS: Final = (TimeoutError, aiohttp.ClientError, HttpProcessingError)
+
+
+def translated(error: BaseException) -> HttpError | TimeoutError:
+    """Replace one of aiohttp's errors, whose texts quote URLs and headers that may contain secrets."""
+    match error:
+        case TimeoutError():
+            return TimeoutError()
+        case aiohttp.ClientConnectorCertificateError():
+            reason = getattr(error.certificate_error, "verify_message", error.certificate_error)
+            return TlsError(f"its certificate is not trusted: {reason}")
+        case aiohttp.ClientSSLError():
+            return TlsError(f"TLS handshake failed: {_tls_reason(error.os_error)}")
+        case aiohttp.ClientHttpProxyError():
+            return ConnectError(f"the proxy refused the connection with status {error.status}")
+        case aiohttp.ClientProxyConnectionError():
+            return ConnectError(f"the proxy is unreachable: {_os_reason(error)}")
+        case aiohttp.ClientConnectorDNSError():
+            return UnknownHost(_os_reason(error))
+        case aiohttp.ClientConnectorError():
+            return ConnectError(_os_reason(error))
+        case aiohttp.InvalidURL():
+            return ConnectError("the address is invalid")
+        case aiohttp.ClientConnectionError():
+            return ReadError("the server closed the connection")
+        case aiohttp.ClientPayloadError():
+            return ReadError("the response body is incomplete or corrupt")
+    return ReadError("the response is not valid HTTP")
+
+
 @contextmanager
 def translate_errors() -> Iterator[None]:
-    """Replace aiohttp's errors, whose texts quote URLs and headers that may contain secrets."""
+    """Replace the errors that aiohttp raises within the block."""
     try:
         yield
-    except TimeoutError:
-        raise TimeoutError from None
-    except aiohttp.ClientConnectorCertificateError as error:
-        reason = getattr(error.certificate_error, "verify_message", error.certificate_error)
-        raise TlsError(f"its certificate is not trusted: {reason}") from None
-    except aiohttp.ClientSSLError as error:
-        raise TlsError(f"TLS handshake failed: {_tls_reason(error.os_error)}") from None
-    except aiohttp.ClientHttpProxyError as error:
-        raise ConnectError(f"the proxy refused the connection with status {error.status}") from None
-    except aiohttp.ClientProxyConnectionError as error:
-        raise ConnectError(f"the proxy is unreachable: {_os_reason(error)}") from None
-    except aiohttp.ClientConnectorError as error:
-        failure = UnknownHost if isinstance(error, aiohttp.ClientConnectorDNSError) else ConnectError
-        raise failure(_os_reason(error)) from None
-    except aiohttp.InvalidURL:
-        raise ConnectError("the address is invalid") from None
-    except aiohttp.ClientConnectionError:
-        raise ReadError("the server closed the connection") from None
-    except aiohttp.ClientPayloadError:
-        raise ReadError("the response body is incomplete or corrupt") from None
-    except (aiohttp.ClientError, HttpProcessingError):
-        raise ReadError("the response is not valid HTTP") from None
+    except AIOHTTP_ERRORS as error:
+        raise translated(error) from None
 
 
 def _os_reason(error: aiohttp.ClientConnectorError) -> str:

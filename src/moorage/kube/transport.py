@@ -15,6 +15,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import lru_cache
 from types import MappingProxyType
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
@@ -26,7 +27,7 @@ from moorage.core import json as wire
 from moorage.core.backoff import Backoff, parse_retry_after
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.http.endpoint import Endpoint, Response, exact_timeout, read_response
+from moorage.http.endpoint import Endpoint, exact_timeout, read_body
 from moorage.http.errors import ConnectError, HttpError, TlsError
 
 from .config import Connection
@@ -162,22 +163,22 @@ class Transport:
 
         status = 0
         try:
-            async with self._send(request, credential, timeout, encoding="gzip") as raw:
-                response = await read_response(raw)
+            async with self._send(request, credential, timeout, encoding="gzip") as response:
+                text = (await read_body(response)).decode("utf-8", "replace")
             status = response.status
         finally:
             self._observe(request.method, status)
 
         for observe in self.warning_observers:
-            for quoted in _WARNING.findall(", ".join(raw.headers.getall("Warning", ()))):
+            for quoted in _WARNING.findall(", ".join(response.headers.getall("Warning", ()))):
                 observe(re.sub(r"\\(.)", r"\1", quoted))
 
         if status < 300:
-            return response.text
+            return text
         if status < 400:
             raise ConnectionFailed(self.connection.server, "it redirects the request, which an API server never does")
 
-        error = error_of(status, _decoded(response.text))
+        error = error_of(status, _decoded(text))
         seconds = _retry_delay(response, error)
         raise error if seconds is None else _RetryAfter(error, seconds)
 
@@ -229,7 +230,7 @@ class Transport:
             headers.append(("Content-Type", request.content_type))
         return self._endpoint.request(
             request.method,
-            f"{path}?{urlencode(request.query)}" if request.query else path,
+            f"{path}?{_encoded(tuple(request.query.items()))}" if request.query else path,
             headers=headers,
             body=None if request.body is None else wire.dumps(request.body),
             tls=self._context(credential),
@@ -250,6 +251,12 @@ class Transport:
         return self._tls[1]
 
 
+@lru_cache(maxsize=16)
+def _encoded(query: tuple[tuple[str, str], ...]) -> str:
+    """Encode a query. It is cached because nearly all writes have the same one."""
+    return urlencode(query)
+
+
 def _header(name: str, value: str) -> tuple[str, str]:
     if _CONTROL.search(value):
         raise InputError(name, "contains a line break or another control character", "Fix the kubeconfig")
@@ -265,7 +272,7 @@ class _RetryAfter(Exception):
         self.seconds = seconds
 
 
-def _retry_delay(response: Response, error: ApiError) -> float | None:
+def _retry_delay(response: aiohttp.ClientResponse, error: ApiError) -> float | None:
     """Return the delay in seconds that the server requested, if any."""
     if response.status != 429 and response.status < 500:
         return None

@@ -10,9 +10,6 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 class Caches(Protocol):
     """Read access to the shared caches. Their objects must not be modified."""
 
-    writing: set[tuple[ResourceType, Key]]
-    """Objects that a reconcile is currently writing."""
-
     def get(self, rt: ResourceType, key: Key) -> JsonObject | None: ...
 
     def list(

@@ -5,7 +5,7 @@ Writes are fenced by leadership and update the cache immediately, so a reconcile
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
@@ -20,7 +20,7 @@ from .late_requests import LateRequests
 from .lazy_cache import NotLoaded
 from .locks import KeyedLocks
 from .ownership import ForeignObject, refuse_foreign
-from .probes import Prober
+from .probes import Prober, Subject
 from .pruning import guarded
 from .reflector import Reflector
 from .workload_http import DirectHttp, WorkloadHttp
@@ -36,8 +36,8 @@ class Caches:
 
     def __init__(self, reflectors: Mapping[ResourceType, Reflector]) -> None:
         self._reflectors = reflectors
-        self.writing: set[tuple[ResourceType, Key]] = set()
-        """Objects that a reconcile is writing, whose watch events need not enqueue it again."""
+        self.writing: set[tuple[Subject, Subject]] = set()
+        """Each object that a reconcile is writing, with that reconcile's resource. See `ReconcileContext.own_write`."""
 
     def reflector(self, rt: ResourceType) -> Reflector:
         """The reflector that caches a type. Raises KeyError if no controller watches the type."""
@@ -225,6 +225,23 @@ class ReconcileContext:
             response = await self.client.apply(rt, obj)
         self.cache.note(rt, response)
         return response
+
+    async def own_write(self, target: Subject, writer: Subject, write: Awaitable[JsonObject]) -> JsonObject:
+        """Await a write to a watched object, without enqueueing the resource whose reconcile sends it.
+
+        The writer is still enqueued if someone else changed the object meanwhile. If the write fails, the caller must
+        retry the reconcile.
+        """
+        self.cache.writing.add((target, writer))
+        try:
+            result = await write
+        finally:
+            self.cache.writing.discard((target, writer))
+
+        cached = self.cache.peek(*target)
+        if cached is None or cached["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
+            self.enqueue(*writer)
+        return result
 
     async def create(self, rt: ResourceType, obj: JsonObject) -> JsonObject:
         response = await self.client.create(rt, guarded(obj, on_target=bool(self.cluster)))

@@ -183,7 +183,10 @@ class Controller:
         for obj in (old, new):
             if obj is not None:
                 found.update(dict.fromkeys(watch.keys(obj, ctx.cache)))
-        return [key for key in found if self._cluster_of(key) == ctx.cluster] if ctx.cluster else found
+
+        changed = (watch.resource, key_of(new or old or {}))
+        keys = [key for key in found if (changed, (self.spec.kind.resource, key)) not in ctx.cache.writing]
+        return [key for key in keys if self._cluster_of(key) == ctx.cluster] if ctx.cluster else keys
 
     def _cluster_of(self, key: Key) -> str:
         obj = self.ctx.cache.get(self.spec.kind.resource, key)
@@ -193,9 +196,14 @@ class Controller:
     async def _resync(self) -> None:
         while True:
             await asyncio.sleep(self.pace.resync * (0.9 + 0.2 * random.random()))  # noqa: S311
-            for obj in self.ctx.cache.list(self.spec.kind.resource):
+            self.resync_now()
+
+    def resync_now(self) -> None:
+        """Enqueue each object soon, unless its own timer reconciles it at least once per resync interval."""
+        for key in map(key_of, self.ctx.cache.list(self.spec.kind.resource)):
+            if not self.queue.repeats_within(key, self.pace.resync):
                 delay = self.pace.resync * 0.1 * random.random()  # noqa: S311
-                self.queue.add_after(key_of(obj), delay, Priority.BACKGROUND)
+                self.queue.add_after(key, delay, Priority.BACKGROUND)
 
     async def _work(self) -> None:
         while (key := await self.queue.get()) is not None:

@@ -38,6 +38,7 @@ class QueueWatcher(Protocol):
 
 
 class _Delayed(NamedTuple):
+    seconds: float
     due: float
     priority: Priority
     timer: Timer
@@ -95,6 +96,11 @@ class Queue:
         """The priority with which a key is being processed."""
         return self._working[key].item.priority
 
+    def repeats_within(self, key: Key, seconds: float) -> bool:
+        """Whether a key is waiting out a delay of at most `seconds` in all."""
+        delayed = self._timers.get(key)
+        return delayed is not None and delayed.seconds <= seconds
+
     def delays_a_change(self, key: Key) -> bool:
         """Whether a key is being processed in the background, while another is being processed for a change."""
         is_background = self.priority(key) is Priority.BACKGROUND
@@ -133,7 +139,7 @@ class Queue:
                 return
             known.timer.cancel()
 
-        self._timers[key] = _Delayed(due, priority, self._later(seconds, lambda: self._on_timer(key)))
+        self._timers[key] = _Delayed(seconds, due, priority, self._later(seconds, lambda: self._on_timer(key)))
 
     def retry(self, key: Key, priority: Priority = Priority.CHANGE) -> float:
         """Add a key after its growing backoff, and return the delay."""

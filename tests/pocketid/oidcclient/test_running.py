@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from tests.crashpoints import reconcile_until_stable
+from tests.fakes.pocketid import API_KEY
 from tests.fakes.pocketid.model import Client
 from tests.waiting import until
 
@@ -15,6 +16,7 @@ from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, NAMESPACES, SECRETS
 from moorage.pocketid.oidcclient.controller import CONTROLLER
 from moorage.pocketid.tenancy import client_conflicts
+from moorage.pocketid.types.instance import KEY_FINALIZER
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.reconciler import Reconciler
@@ -346,3 +348,21 @@ async def test_own_secret_write_requeues_only_if_the_secret_was_deleted(env: Har
         ctx.client.create = and_then  # type: ignore[method-assign]
         await Reconciler(CONTROLLER, ctx, lambda _ref, _event: None)(KEY)
     assert enqueued == ([KEY] if deleted else [])
+
+
+async def test_attached_instance_is_reconciled_once(env: Harness) -> None:
+    """Its first reconcile adds a finalizer to the key's Secret, which the controller also watches."""
+    async with running(env) as clock:
+        await clock.run(1)
+        await env.set_secret("second-key", token=API_KEY)
+        await clock.run(1)
+        env.fake.journal.clear()
+
+        external = {"url": env.url, "apiKeySecretRef": {"name": "second-key", "key": "token"}}
+        metadata = {"name": "second", "namespace": NAMESPACE}
+        await env.client.create(INSTANCE.resource, {"metadata": metadata, "spec": {"external": external}})
+        await clock.run(1)
+
+    secret = await env.client.get(SECRETS, Key(NAMESPACE, "second-key"))
+    assert secret["metadata"]["finalizers"] == [KEY_FINALIZER]
+    assert env.fake.journal.lines().count("GET /api/version/current") == 1

@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject, controller_of, key_of, with_finalizer
 from moorage.core.secret import SecretText
 from moorage.kube.errors import Forbidden, Invalid, NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.types.instance import KEY_FINALIZER
+from moorage.pocketid.types.instance import KEY_FINALIZER, KIND
 from moorage.runtime import children
 from moorage.runtime.children import Ensure, Refusal, Remove
 from moorage.runtime.context import ForeignObject, ReconcileContext
@@ -91,9 +91,11 @@ async def _set_key_finalizer(ctx: ReconcileContext, state: InstanceState, plan: 
     desired = with_finalizer(meta.get("finalizers") or (), KEY_FINALIZER, present=plan.held)
     result: JsonObject | None = None
     try:
-        result = await ctx.patch_finalizers(SECRETS, key, desired, meta["resourceVersion"])
+        write = ctx.patch_finalizers(SECRETS, key, desired, meta["resourceVersion"])
+        result = await ctx.own_write((SECRETS, key), (KIND.resource, state.instance.key), write)
     except NotFound:
         ctx.cache.forget(SECRETS, key, meta.get("uid", ""))
+        ctx.enqueue(KIND.resource, state.instance.key)  # to report the missing key
     except (Forbidden, Invalid):
         if not plan.held:
             raise

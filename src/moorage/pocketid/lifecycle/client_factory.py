@@ -188,12 +188,12 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
     spec = instance["spec"]
     status = status_of(instance)
     ready = conditions.find(conditions.from_wire(status.get("conditions")), READY)
-    url = external_address(instance) or status.get("url") or ""
+    url = _url(instance)
     recorded = status_is_current(instance)
     health = health_of(instance)
     return InstanceInfo(
         key=key_of(instance),
-        url=url.rstrip("/"),
+        url=url,
         issuer=(declared_issuer(instance) or url).rstrip("/"),
         ready=ready is not None and ready.is_true and recorded,
         why=without_notice(ready.message) if ready is not None and recorded else "it has not been checked yet",
@@ -205,6 +205,11 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
         verdict=health.verdict,
         is_down=health.is_failing and health.reason == "Unreachable",
     )
+
+
+def _url(instance: JsonObject) -> str:
+    url: str = external_address(instance) or status_of(instance).get("url") or ""
+    return url.rstrip("/")
 
 
 def key_source(instance: JsonObject) -> tuple[Key, str]:
@@ -248,8 +253,8 @@ def _instance_using(ctx: ReconcileContext, secret: JsonObject) -> str:
 
 
 def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | ClientUnavailable:
-    info = instance_info(instance)
-    if not info.url:
+    url = _url(instance)
+    if not url:
         return ClientUnavailable("the address of the server is not known yet")
 
     source, name = key_source(instance)
@@ -265,8 +270,8 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
     if own and certificate is None:
         return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")
 
-    server = Server(info.url, SecretText(api_key), certificate, own)
-    return PocketID(ctx.http.calls, server, metrics.record_request, server_cache(ctx, info.url).scale)
+    server = Server(url, SecretText(api_key), certificate, own)
+    return PocketID(ctx.http.calls, server, metrics.record_request, server_cache(ctx, url).scale)
 
 
 def _serves_tls(instance: JsonObject) -> bool:

@@ -49,7 +49,6 @@ _USING: Final = reference_index(KIND.resource, BY_API, api_refs)
 _WAITING: Final = Index(KIND.resource, BY_HOLDER, holder)
 _BY_REASON: Final = Index(KIND.resource, "pocketid-client-by-reason", lambda client: [ready_reason(client)])
 _HOLDER: Final = referenced_keys(_WAITING)
-_OWNER: Final = owned(KIND)
 _NAMED_BY: Final = by_index(KIND.resource, _NAMING.name, own_key)
 _LISTED_BY: Final = referenced_keys(_LISTING)
 
@@ -92,11 +91,6 @@ def _claims(obj: JsonObject) -> object:
     return meta.get("uid"), meta.get("generation"), has, bool(meta.get("deletionTimestamp"))
 
 
-def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
-    """Enqueue a Secret's owner, unless the change is the controller's own write."""
-    return () if (SECRETS, key_of(secret)) in caches.writing else _OWNER(secret, caches)
-
-
 def _report_with_metrics(state: ClientState, outcome: Outcome) -> Report:
     result = report(state, outcome)
     metrics.observe(state, ready=all(item.is_true for item in result.conditions))
@@ -117,7 +111,7 @@ CONTROLLER: Final[ControllerSpec[ClientState, Plan]] = ControllerSpec(
         instance_watch(KIND),
         Watch(USER_GROUP.resource, _by_group, _reference_changed),
         Watch(API.resource, by_index(KIND.resource, _USING.name, own_key), _reference_changed),
-        Watch(SECRETS, _by_secret),
+        Watch(SECRETS, owned(KIND)),
         Watch(KIND.resource, _conflicting_clients, _claim_changed),
     ),
     indices=(

@@ -38,17 +38,23 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
 
     client = KIND.parse(obj)
     binding = bind_instance(ctx, client)
-    state = ClientState(client, settings(), ctx.now(), binding, annotations=client.metadata.annotations)
-    if ctx.late_requests.may_arrive(KIND.resource, key):
-        state = replace(state, expects_late_request=True)
-
     instance = binding.info
     remote = binding.client
-    if instance is not None and instance.ready:
-        state = replace(
-            state, unsupported=server_cache(ctx, instance.url).unsupported_features(instance.version, state.now)
-        )
+    now = ctx.now()
 
+    unsupported = {}
+    if instance is not None and instance.ready:
+        unsupported = server_cache(ctx, instance.url).unsupported_features(instance.version, now)
+
+    state = ClientState(
+        client,
+        settings(),
+        now,
+        binding,
+        unsupported=unsupported,
+        annotations=client.metadata.annotations,
+        expects_late_request=ctx.late_requests.may_arrive(KIND.resource, key),
+    )
     state = with_claims(ctx, state, obj)
     state = replace(state, groups=listing_groups(ctx, state))
 
@@ -94,7 +100,8 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
         state = replace(state, groups=await groups_of(ctx, state, cache, fresh=True))  # a write follows
 
     state = await with_features(ctx, state, remote, cache)
-    state = replace(state, last_pushed=cache.pushed.get(state.client.metadata.uid, ""))
+    if pushed := cache.pushed.get(state.client.metadata.uid):
+        state = replace(state, last_pushed=pushed)
     return with_secrets(state, found, cache.clock(remote, state.now))
 
 

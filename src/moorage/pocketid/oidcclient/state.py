@@ -469,6 +469,6 @@ class ClientState:
 
     def with_client(self, client: Client, *, fresh: bool = True, dirty: bool = False) -> ClientState:
         secrets = self.secrets
-        if secrets is not None:
+        if secrets is not None and secrets.server_secrets != client.secrets:
             secrets = replace(secrets, server_secrets=client.secrets)
         return replace(self, lookup=Found(client, fresh, dirty), secrets=secrets)

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from http.cookies import CookieError, SimpleCookie
 from typing import Any, Final, Literal, TypeAlias
 from urllib.parse import quote, urlencode
@@ -127,7 +127,7 @@ class Caller:
         """The server's URL, without a trailing slash."""
         return self._server.url.rstrip("/")
 
-    @property
+    @cached_property
     def reader(self) -> str:
         """A digest that identifies the API key. It differs between processes."""
         return concealed_digest(self._server.api_key.reveal(), _DIGEST_KEY)

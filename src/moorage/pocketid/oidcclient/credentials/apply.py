@@ -21,7 +21,7 @@ from moorage.pocketid.oidcclient.plans import (
     RemoveAnnotation,
     WriteSecret,
 )
-from moorage.pocketid.oidcclient.state import Absent, ClientState
+from moorage.pocketid.oidcclient.state import Absent, ClientState, Found
 from moorage.pocketid.rest.client import NotFound, PocketID
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE
@@ -85,7 +85,7 @@ async def _change_server_secrets(ctx: ReconcileContext, state: ClientState, plan
     secrets = replace(state.secrets, server_now=cache.clock(remote, state.now))
     client = replace(state.found, secrets=secrets.server_secrets)
     cache.clients.note(client)
-    return replace(state.with_client(client, dirty=True), secrets=secrets)
+    return replace(state, lookup=Found(client, fresh=True, dirty=True), secrets=secrets)
 
 
 def _cache_push(cache: ServerCache, state: ClientState, plan: ChangeSecrets) -> None:
@@ -130,32 +130,23 @@ async def _delete_secret(remote: PocketID, id: str, secret: str) -> None:
 async def _write_credentials(ctx: ReconcileContext, state: ClientState, manifest: JsonObject) -> ClientState:
     """Create or replace the Secret. On a conflict, refresh the cache and restart the reconcile."""
     key = Key(state.key.namespace, manifest["metadata"]["name"])
-    ctx.cache.writing.add((SECRETS, key))  # keeps this write from enqueueing the client
+    write = ctx.create if state.credentials.live is None else ctx.replace
     try:
-        if state.credentials.live is None:
-            result = await ctx.create(SECRETS, manifest)
-        else:
-            result = await ctx.replace(SECRETS, manifest)
+        result = await ctx.own_write((SECRETS, key), (KIND.resource, state.key), write(SECRETS, manifest))
     except Conflict:
         await ctx.refresh(SECRETS, key)
         raise
-    finally:
-        ctx.cache.writing.discard((SECRETS, key))
-
-    cached = ctx.cache.peek(SECRETS, key)
-    if cached is None or cached["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
-        ctx.enqueue(KIND.resource, state.key)  # changed concurrently
 
     before = state.secrets
     created = before.new_secret if before is not None else None
-    state = replace(state, credentials=replace(state.credentials, live=result))
+    credentials = replace(state.credentials, live=result)
     if before is None:
-        return state
+        return replace(state, credentials=credentials)
 
     found = stored(state.client, result)
     requested = before.regeneration_requested and regeneration.is_open(state.annotations, found.history)
     secrets = replace(before, stored=found.value, stored_value_edited=False, regeneration_requested=requested)
-    state = replace(state, secrets=secrets, history=found.history)
+    state = replace(state, credentials=credentials, secrets=secrets, history=found.history)
     return _record_rotation(state, before, created)
 
 

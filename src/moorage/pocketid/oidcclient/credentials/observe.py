@@ -71,13 +71,9 @@ def rotation_of(state: ClientState, history: History, last: str | None, *, older
     """Evaluate the schedule. `last` is the latest scheduled rotation of any client on the instance."""
     anchor = anchor_of(history.rotated_at, state.client.metadata.creation_timestamp or "", state.now)
     spacing = spacing_of(last, state.instance.min_spacing if state.instance else None, state.now)
-    return due(
-        state.now,
-        anchor,
-        state.client.spec.client_secret_rotation,
-        state.settings.zone,
-        replace(spacing, older_is_due=older_is_due),
-    )
+    if older_is_due:
+        spacing = replace(spacing, older_is_due=True)
+    return due(state.now, anchor, state.client.spec.client_secret_rotation, state.settings.zone, spacing)
 
 
 def _is_pending(state: ClientState, client: Client, *, settled: bool) -> bool:

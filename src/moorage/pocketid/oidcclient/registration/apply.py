@@ -189,6 +189,9 @@ def _record_unsupported(
     missing = dropped(plan.body, client.raw)
     ends = {path.rpartition(".")[2] for path in missing}
     found = dict.fromkeys((item for item in Feature if item.member in ends), state.now)
+    if not found:
+        return state
+
     cache.unsupported |= found
     return replace(state, unsupported={**state.unsupported, **found})
 

@@ -47,7 +47,8 @@ def _must_be_fresh(state: ClientState, client: Client) -> bool:
 
     Lists omit groups, and are too stale for ownership decisions or a pending readback.
     """
-    unrecognized = was_replaced(replace(state, lookup=Found(client)))
+    has_declared_id = state.client.spec.client_id is not None
+    unrecognized = has_declared_id and was_replaced(replace(state, lookup=Found(client)))
     readback_pending = any(item.reason == Part.LOOKUP.reason for item in state.client.status.conditions)
     return (
         unrecognized or readback_pending or state.groups.restricted is not False or has_ownership_marker(state, client)
