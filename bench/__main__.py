@@ -22,6 +22,7 @@ BENCHMARKS = {
     "requests": "requests for each converged backend, and in a steady reconcile",
     "converge": "backends Ready per CPU-second, against two kopf operators",
     "pocketid": "OIDC clients Ready per CPU-second, against two kopf operators",
+    "go_operator": "time until 1,000 OIDC clients are Ready, edit to Ready, CPU and memory, against controller-runtime",
     "resync": "CPU, requests and writes in one minute with OIDC clients that are already Ready",
     "cinder": "writes, CPU and memory of the operator with 50 and 500 volume backends",
     "steady": "CPU and memory of the operator while nothing changes, against release 0.4.0",

@@ -40,7 +40,6 @@ MINIMAL = "minimal"
 FULL = "full"
 SIDES = (MINIMAL, OURS, FULL)
 """Each side's name is also its namespace. Moorage runs between its peers, so that both pairs are close in time."""
-GOALS = {MINIMAL: 1.0, FULL: 1.5}
 WORKING = "verdict Working"
 SETTLE_SECONDS = 2.0
 
@@ -52,6 +51,7 @@ class Comparison:
     Attributes:
         controllers: space-separated modules for Moorage to run, each with a CONTROLLER.
         peers: the file that kopf runs, by side.
+        goals: the lowest ratio against each peer.
         build: builds an object from a side's name and an eight-digit number.
         plural: the name of the objects in the table.
         resync: the seconds after which Moorage and the full peer first resync.
@@ -62,6 +62,7 @@ class Comparison:
     kind: Kind[Any]
     controllers: str
     peers: Mapping[str, Path]
+    goals: Mapping[str, float]
     build: Callable[[str, str], JsonObject]
     plural: str
     resync: float
@@ -97,14 +98,13 @@ def rows(plan: Plan, comparison: Comparison, count: int, prepare: Prepare) -> li
     if plan.without_kopf:
         rate = spread(rates[OURS], "/CPU-s")
         return [Row(label, str(rate), "-", "-", "-", None, {OURS: rate})]
-    return [_row(label, rates, peer) for peer in GOALS]
+    return [_row(label, rates, side, goal) for side, goal in comparison.goals.items()]
 
 
-def _row(label: str, rates: Mapping[str, list[float]], peer: str) -> Row:
-    ratio = paired(rates[OURS], rates[peer])
-    raw = {"ratio": ratio} | {side: spread(rates[side], "/CPU-s") for side in (OURS, peer)}
-    goal = GOALS[peer]
-    title = f"{label}, against {peer} kopf"
+def _row(label: str, rates: Mapping[str, list[float]], baseline: str, goal: float) -> Row:
+    ratio = paired(rates[OURS], rates[baseline])
+    raw = {"ratio": ratio} | {side: spread(rates[side], "/CPU-s") for side in (OURS, baseline)}
+    title = f"{label}, against {baseline} kopf"
     return Row(title, *ratio.sides("/CPU-s"), str(ratio), f">= {goal} x", ratio.at_least(goal), raw)
 
 
@@ -119,7 +119,7 @@ def run(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> float:
         used = cpu_when_idle(process.pid, resync_at=resync_at) - before
 
         # An operator may finish queued work when it stops, which must not count as done.
-        done = {**asyncio.run(_stored_work(comparison, setup, side)), **setup.remote_work()}
+        done = work_done(comparison, setup, side)
 
     # A run without kopf may measure a release that had no health checks.
     needs_checks = side != MINIMAL and not plan.without_kopf
@@ -127,11 +127,16 @@ def run(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> float:
     return setup.count / used
 
 
+def work_done(comparison: Comparison, setup: Setup, side: str) -> dict[str, int]:
+    """Count the objects for which the servers have each result."""
+    return {**asyncio.run(_stored_work(comparison, setup, side)), **setup.remote_work()}
+
+
 def verify(side: str, done: Mapping[str, int], required: Iterable[str], count: int) -> None:
     """Raise an error unless each required result exists for every object."""
 
     def needed(name: str) -> int:
-        """kopf drops an Event that it cannot post, as when its generated name is taken."""
+        """A peer drops an Event that it cannot post, as when its generated name is taken."""
         may_be_dropped = side != OURS and name.startswith("Event ")
         return count - count // 100 if may_be_dropped else count
 
@@ -162,20 +167,29 @@ async def _stored_work(comparison: Comparison, setup: Setup, side: str) -> Count
 @contextmanager
 def operator(plan: Plan, comparison: Comparison, setup: Setup, side: str) -> Iterator[Process]:
     """Run one side's operator for the duration of the block."""
-    ready = setup.folder / f"{side}-ready"
-    kubeconfig = str(setup.api.kubeconfig)
-    if side == OURS:
-        spec = {"kubeconfig": kubeconfig, "namespace": side, "ready": str(ready), "controllers": comparison.controllers}
-        with subprocesses.serving(
-            "harness.operator", spec, setup.folder, ready=ready, environment=setup.environment
-        ) as process:
+    if side != OURS:
+        command = (plan.peer_command or DEFAULT_PEER).format(namespace=side, file=comparison.peers[side])
+        with peer(shlex.split(command), setup, side) as process:
             yield process
         return
-    command = (plan.peer_command or DEFAULT_PEER).format(namespace=side, file=comparison.peers[side])
-    variables = {"KUBECONFIG": kubeconfig, "BENCH_READY": str(ready)}
-    process = Command(
-        "kopf", shlex.split(command), setup.folder, subprocesses.ENVIRONMENT | dict(setup.environment) | variables
-    ).start()
+
+    ready = setup.folder / f"{side}-ready"
+    kubeconfig = str(setup.api.kubeconfig)
+    spec = {"kubeconfig": kubeconfig, "namespace": side, "ready": str(ready), "controllers": comparison.controllers}
+    with subprocesses.serving(
+        "harness.operator", spec, setup.folder, ready=ready, environment=setup.environment
+    ) as process:
+        yield process
+
+
+@contextmanager
+def peer(argv: list[str], setup: Setup, side: str, **variables: str) -> Iterator[Process]:
+    """Run another operator for the duration of the block, with further environment variables."""
+    ready = setup.folder / f"{side}-ready"
+    variables |= {"KUBECONFIG": str(setup.api.kubeconfig), "BENCH_NAMESPACE": side, "BENCH_READY": str(ready)}
+    environment = subprocesses.ENVIRONMENT | dict(setup.environment) | variables
+
+    process = Command(side, argv, setup.folder, environment).start()
     try:
         process.wait_until(ready.exists)
         yield process

@@ -117,6 +117,15 @@ def paired(ours: Sequence[float], peer: Sequence[float]) -> Ratio:
     )
 
 
+def cost_row(label: str, unit: str, ours: Sequence[float], baseline: Sequence[float], goal: float | None) -> Row:
+    """Build the row of a paired figure for which lower is better. `goal` is the highest ratio."""
+    ratio = paired(ours, baseline)
+    raw = {"ours": spread(ours, unit)}
+    if goal is None:
+        return Row(label, *ratio.sides(unit), str(ratio), "-", None, raw)
+    return Row(label, *ratio.sides(unit), str(ratio), f"<= {goal:g} x", ratio.at_most(goal), raw)
+
+
 def plain(rows: Sequence[Row]) -> str:
     """Format the table for a terminal."""
     return _aligned([HEADER, *(row.cells() for row in rows)])

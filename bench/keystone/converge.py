@@ -136,6 +136,7 @@ BACKENDS = Comparison(
     kind=BACKEND,
     controllers="moorage.keystone.backend.controller",
     peers={MINIMAL: Path(__file__).with_name("peer_kopf.py"), FULL: Path(__file__).with_name("peer_kopf_full.py")},
+    goals={MINIMAL: 1.0, FULL: 1.5},
     build=backend,
     plural="backends",
     resync=60.0,

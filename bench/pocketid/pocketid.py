@@ -95,6 +95,7 @@ CLIENTS = Comparison(
     kind=CLIENT,
     controllers="moorage.pocketid.instance.controller moorage.pocketid.oidcclient.controller",
     peers={MINIMAL: Path(__file__).with_name("peer_kopf.py"), FULL: Path(__file__).with_name("peer_kopf_full.py")},
+    goals={MINIMAL: 1.1, FULL: 1.5},
     build=build_client,
     plural="OIDC clients",
     resync=120.0,

@@ -1,11 +1,9 @@
 """Time from an edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, against minimal kopf.
 
 Each size has a fresh kube-apiserver, and each operator its own namespace and fake Pocket-ID. Once all clients are
-Ready, the benchmark changes the callback URL of a random client five times per second, without waiting for earlier
-edits. An edit lasts from sending the patch until a watch shows Ready for the new generation. Both operators update
-Pocket-ID, the credentials Secret and the status. The edits continue for 120 s (times `--scale`), which
-includes one resync of every client, which the kopf operator does not do. CPU is the operator's share of one core
-during the edits, and RSS is its peak.
+Ready, the benchmark edits five of them per second, as `edits.py` describes. Both operators update Pocket-ID, the
+credentials Secret and the status. The edits continue for 120 s (times `--scale`), which includes one resync of every
+client, which the kopf operator does not do.
 
 At the larger size, Moorage then gets 20 s of edits from the moment a restarted operator begins to work. It gets another
 20 s while a second Pocket-ID, whose 100 clients were all just edited, accepts connections and never responds.
@@ -15,82 +13,70 @@ from __future__ import annotations
 
 import asyncio
 import os
-import random
 import signal
-import statistics
 import sys
 import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 
 from tests.real.ports import free_port
 
 from bench.harness import kopf_comparison, subprocesses
 from bench.harness.kopf_comparison import MINIMAL, OURS, Setup
-from bench.harness.machine import cpu_seconds, rss_mib
 from bench.harness.plan import Plan, alternated
 from bench.harness.servers import kube_apiserver
-from bench.harness.table import Row, paired, spread
+from bench.harness.table import Row, cost_row
 from bench.pocketid import pocketid
+from bench.pocketid.edits import CPU, EDITS_PER_SECOND, P95, UNITS, edit_clients, measure_edits, p95
 from moorage.core.meta import Key, key_of
-from moorage.kube.client import Client, follow
+from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.watch import scope
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND
 
 SIZES = (250, 2500)
-EDITS_PER_SECOND = 5
 HANGING_CLIENTS = 100
-P50 = "edit to Ready, p50"
-P95 = "edit to Ready, p95"
-FIGURES = {P50: "ms", P95: "ms", "operator CPU": "%", "operator RSS": "MiB"}
 RESTARTED = "just after a restart"
 HANGING = "while another instance hangs"
 SIDES = (OURS, MINIMAL)
-
-
-@dataclass(frozen=True)
-class Edit:
-    sent: float
-    url: str
+GOALS = {P95: 1.0, CPU: 1.5}
+"""The highest ratios at the larger size."""
+Samples = defaultdict[tuple[int, str, str], list[float]]
+"""Each repetition's figure, by size, side and name."""
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Run both operators at both sizes."""
+    """Run both operators at both sizes. The smaller size and the disturbances may get fewer repetitions."""
     small, large = (plan.count(size) for size in SIZES)
-    samples: defaultdict[tuple[int, str, str], list[float]] = defaultdict(list)
-    for repetition in range(plan.long_repetitions):
-        for count in alternated((small, large), repetition):
-            for side, figures in _at_size(plan, count, repetition, disturbed=count == large):
+    samples: Samples = defaultdict(list)
+    for repetition in range(plan.headline_repetitions):
+        is_complete = repetition < plan.long_repetitions
+        for count in alternated((small, large) if is_complete else (large,), repetition):
+            for side, figures in _at_size(plan, count, repetition, disturbed=is_complete and count == large):
                 rounded = {name: round(value, 1) for name, value in figures.items()}
                 sys.stderr.write(f"  {count} clients, {side}: {rounded}\n")  # a repetition takes many minutes
                 for name, value in figures.items():
                     samples[count, side, name].append(value)
 
+    return _rows(samples, small, large)
+
+
+def _rows(samples: Samples, small: int, large: int) -> list[Row]:
     rows = []
     for count in (small, large):
-        for name, unit in FIGURES.items():
+        for name, unit in UNITS.items():
             label = f"{count} OIDC clients on kube-apiserver: {name}"
-            goal = 1 if (count, name) == (large, P95) else None
-            rows.append(_row(label, unit, samples[count, OURS, name], samples[count, MINIMAL, name], goal))
+            goal = GOALS.get(name) if count == large else None
+            rows.append(cost_row(label, unit, samples[count, OURS, name], samples[count, MINIMAL, name], goal))
 
-    quiet = samples[large, OURS, P95]
+    at_small_size = samples[small, OURS, P95]
+    quiet = samples[large, OURS, P95][: len(at_small_size)]
     label = f"{large} OIDC clients: {P95}"
-    rows.append(_row(f"{label}, against {small} clients", "ms", quiet, samples[small, OURS, P95], 1.5))
+    rows.append(cost_row(f"{label}, against {small} clients", "ms", quiet, at_small_size, 1.5))
     for phase in (RESTARTED, HANGING):
-        rows.append(_row(f"{label} {phase}, against quiet", "ms", samples[large, OURS, phase], quiet, 2))
+        rows.append(cost_row(f"{label} {phase}, against quiet", "ms", samples[large, OURS, phase], quiet, 2))
     return rows
-
-
-def _row(label: str, unit: str, ours: list[float], baseline: list[float], goal: float | None) -> Row:
-    ratio = paired(ours, baseline)
-    met = None if goal is None else ratio.at_most(goal)
-    return Row(
-        label, *ratio.sides(unit), str(ratio), f"<= {goal} x" if goal else "-", met, {"ours": spread(ours, unit)}
-    )
 
 
 def _at_size(plan: Plan, count: int, repetition: int, *, disturbed: bool) -> Iterator[tuple[str, dict[str, float]]]:
@@ -108,27 +94,16 @@ def _quiet(plan: Plan, setup: Setup, side: str) -> dict[str, float]:
     with kopf_comparison.operator(plan, pocketid.CLIENTS, setup, side) as process:
         asyncio.run(kopf_comparison.converge(pocketid.CLIENTS, setup, side))
         time.sleep(kopf_comparison.SETTLE_SECONDS)
-
-        cpu = cpu_seconds(process.pid)
-        started = time.monotonic()
-        latencies = asyncio.run(_edit(setup, side, plan.count(120 * EDITS_PER_SECOND), "quiet"))
-        share = (cpu_seconds(process.pid) - cpu) / (time.monotonic() - started) * 100
-
-        figures = (statistics.median(latencies), _p95(latencies), share, rss_mib(process.pid, peak=True))
-        return dict(zip(FIGURES, figures, strict=True))
+        return measure_edits(setup, side, process.pid, plan.count(120 * EDITS_PER_SECOND))
 
 
 def _disturbed(plan: Plan, setup: Setup) -> dict[str, float]:
     edits = plan.count(20 * EDITS_PER_SECOND)
     with kopf_comparison.operator(plan, pocketid.CLIENTS, setup, OURS):
-        restarted = asyncio.run(_edit(setup, OURS, edits, "restarted"))
+        restarted = asyncio.run(edit_clients(setup, OURS, edits, "restarted"))
         with _hanging_instance(setup):
-            hanging = asyncio.run(_edit(setup, OURS, edits, "hanging"))
-    return {RESTARTED: _p95(restarted), HANGING: _p95(hanging)}
-
-
-def _p95(latencies: list[float]) -> float:
-    return statistics.quantiles(latencies, n=20, method="inclusive")[-1]
+            hanging = asyncio.run(edit_clients(setup, OURS, edits, "hanging"))
+    return {RESTARTED: p95(restarted), HANGING: p95(hanging)}
 
 
 @contextmanager
@@ -174,35 +149,3 @@ async def _edit_all(setup: Setup, keys: list[Key]) -> None:
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
         for key in keys:
             await client.patch(KIND.resource, key, {"spec": {"callbackUrls": ["https://example.org/edited"]}})
-
-
-async def _edit(setup: Setup, side: str, edits: int, phase: str) -> list[float]:
-    """Return each edit's time to Ready in milliseconds."""
-    names = [pocketid.build_client(side, f"{number:08d}")["metadata"]["name"] for number in range(setup.count)]
-    random.Random(phase).shuffle(names)
-    pending: dict[str, Edit] = {}
-    latencies: list[float] = []
-
-    async def watch(client: Client, since: str) -> None:
-        async for event in follow(client, scope(KIND.resource, side), since):
-            obj, status = event.object, event.object.get("status") or {}
-            edit = pending.get(obj["metadata"].get("name", ""))
-            if edit is None or obj["spec"]["callbackUrls"] != [edit.url]:
-                continue
-            if status.get("observedGeneration") == obj["metadata"]["generation"] and kopf_comparison.is_ready(obj):
-                latencies.append((time.monotonic() - pending.pop(obj["metadata"]["name"]).sent) * 1000)
-                if len(latencies) == edits:
-                    return
-
-    async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        since = (await client.list(KIND.resource, side, fields=f"metadata.name={names[0]}")).resource_version
-        async with asyncio.timeout(edits / EDITS_PER_SECOND + 120), asyncio.TaskGroup() as tasks:
-            tasks.create_task(watch(client, since))
-            for number in range(edits):
-                name = names[number % len(names)]
-                if name in pending:
-                    raise RuntimeError(f"{side}: {name} is not Ready after its previous edit")
-                edit = pending[name] = Edit(time.monotonic(), f"https://{name}.example.org/{phase}-{number}")
-                tasks.create_task(client.patch(KIND.resource, Key(side, name), {"spec": {"callbackUrls": [edit.url]}}))
-                await asyncio.sleep(1 / EDITS_PER_SECOND)
-    return latencies

@@ -169,7 +169,7 @@ def _own_programs(name: str, gcflags: str = "") -> GoModule:
     """The programs whose source is in `tools/go/<name>`. Their version is a digest, so that an edit rebuilds them."""
     folder = GO_MODULES / name
     mains = sorted(folder.rglob("main.go"))
-    sources = b"".join(file.read_bytes() for file in (folder / "go.mod", *mains))
+    sources = b"".join(file.read_bytes() for file in (folder / "go.mod", *sorted(folder.rglob("*.go"))))
 
     programs = {main.parent.name: f"./{main.parent.relative_to(folder)}" for main in mains}
     return GoModule(name, hashlib.sha256(sources).hexdigest()[:12], programs, gcflags)
@@ -196,6 +196,7 @@ SERVERS: dict[str, CondaPackages | GoModule | GoManifests] = {
     "cinder-csi": GoModule("cinder-csi", "1.36.0", CLOUD_PROVIDER, UNOPTIMIZED),
     "gophercloud": _own_programs("gophercloud-client"),
     "neighbours": _own_programs("neighbours", UNOPTIMIZED),
+    "peer-operator": _own_programs("peer-operator"),
     "cert-manager-crds": GoManifests("cert-manager", "1.21.3", "github.com/cert-manager/cert-manager", "deploy/crds"),
     "flux": CondaPackages("flux", "2.8.8", ("flux=2.8.8",)),
     "flux-crds": GoManifests("flux", "1.9.6", "github.com/fluxcd/kustomize-controller", "config/crd/bases"),
@@ -217,6 +218,7 @@ ON_REQUEST = (
     "gitops",
     "gateway-api",
     "neighbours",
+    "peer-operator",
     "cert-manager-crds",
     "flux",
     "flux-crds",
