@@ -41,6 +41,10 @@ class Series(Collector):
         self._values: dict[Labels, dict[Labels, float]] = {}
         registry.register(self)
 
+    def __contains__(self, object_values: Labels) -> bool:
+        """Whether an object has any samples."""
+        return object_values in self._values
+
     def set(self, object_values: Labels, value: float, *extra_values: str) -> None:
         self._values.setdefault(object_values, {})[extra_values] = value
 

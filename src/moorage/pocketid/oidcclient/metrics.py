@@ -67,14 +67,18 @@ def observe(state: ClientState, *, ready: bool) -> None:
     shared.ready(KIND.kind, key, ready)
     if adopts(state):
         shared.record_operation(KIND.kind, "adopted")
-    _begin(_labels(key))
+
+    labels = _labels(key)
+    if labels not in DEFERRED:  # only this function writes that series
+        _begin(labels)
     if state.secrets is not None and (waits := state.secrets.deferred):
-        DEFERRED.inc(_labels(key), waits.reason)
+        DEFERRED.inc(labels, waits.reason)
+
     for name, value in _values(state).items():
         if value is None:
-            _GAUGES[name].drop(_labels(key))
+            _GAUGES[name].drop(labels)
         else:
-            _GAUGES[name].set(_labels(key), value)
+            _GAUGES[name].set(labels, value)
 
 
 def _begin(of: Labels) -> None:
