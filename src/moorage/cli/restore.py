@@ -40,3 +40,4 @@ def command(archive: Path, data: str) -> None:
     print_note(
         "Ceph pools and NFS exports are not restored; with a Cinder, run `moorage cinder audit --compare-storage`"
     )
+    print_note("a Pocket-ID client whose secret changed after the backup gets a new one, which its application needs")

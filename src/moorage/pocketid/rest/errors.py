@@ -149,7 +149,7 @@ _REMEDIES: Final[Mapping[str, str]] = {
     "already_in_use": "another object in Pocket-ID uses this value: choose another one, or remove it there",
     "user_disabled": "enable the owner of the API key in Pocket-ID, or use another key",
     "not_signed_in": "put a valid API key of an administrator in the Secret named by the instance's"
-    " spec.external.apiKeySecretRef, or in --api-key-file",
+    " spec.external.apiKeySecretRef, or in --api-key-file if you gave a command that option",
 }
 _LOGO_FIELDS: Final = frozenset({"logoUrl", "darkLogoUrl"})
 
