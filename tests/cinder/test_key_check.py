@@ -11,6 +11,7 @@ from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.cinder.workload.scripts import script_files
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
+from moorage.render.bundle import Bundle
 
 pytestmark = pytest.mark.slow
 
@@ -168,7 +169,8 @@ async def test_job_of_the_previous_release_is_replaced_before_the_services_are(h
         JOB, harness.key(CHECK), {"status": finished_job_status(failed=False)}, subresource="status"
     )
 
-    monkeypatch.setitem(script_files(), "check_storage.py", b"# the next release")
+    files = script_files() | {"check_storage.py": b"# the next release"}
+    monkeypatch.setattr("moorage.cinder.workload.scripts._bundle", lambda base: Bundle(base, files))
     await harness.drive()
 
     assert (await projected(harness))[1] == "CephKeyHeldBack"

@@ -5,9 +5,9 @@ connection for each kind would cost more than the reconcile.
 """
 
 import asyncio
-import json
 
 from moorage.apiserver.views import bytes_of
+from moorage.core import json as wire
 from moorage.kube.client import Listing
 from moorage.kube.watch import WatchEvent
 
@@ -40,4 +40,4 @@ class StoreReader:
             self._collection.watchers.remove(changes.put_nowait)
 
     def _read(self, entry):
-        return json.loads(bytes_of(self._server.api.registry, self._served, entry))
+        return wire.loads(bytes_of(self._server.api.registry, self._served, entry))

@@ -36,6 +36,11 @@ class Bundle:
 
     def config_map(self, namespace: str, owner: Ref, labels: Mapping[str, str]) -> JsonObject:
         """Build the ConfigMap of these files. Those that are not UTF-8 go into binaryData."""
+        fields = {name: dict(files) for name, files in self._config_map_fields.items() if files}
+        return self._manifest("ConfigMap", namespace, owner, labels) | fields
+
+    @cached_property
+    def _config_map_fields(self) -> Mapping[str, Mapping[str, str]]:
         text: dict[str, str] = {}
         binary: dict[str, str] = {}
         for key in sorted(self.data):
@@ -43,12 +48,7 @@ class Bundle:
                 text[key] = self.data[key].decode()
             except UnicodeDecodeError:
                 binary[key] = _base64(self.data[key])
-        manifest = self._manifest("ConfigMap", namespace, owner, labels)
-        if text:
-            manifest["data"] = text
-        if binary:
-            manifest["binaryData"] = binary
-        return manifest
+        return {"data": text, "binaryData": binary}
 
     def _manifest(self, kind: str, namespace: str, owner: Ref, labels: Mapping[str, str]) -> JsonObject:
         return {

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import io
 import zipfile
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Final
 
@@ -49,7 +49,13 @@ def script_files() -> dict[str, bytes]:
 
 
 def scripts_bundle(cinder: Cinder) -> Bundle:
-    return Bundle(f"{cinder.metadata.name}-scripts", script_files())
+    return _bundle(f"{cinder.metadata.name}-scripts")
+
+
+@lru_cache(maxsize=8)
+def _bundle(base: str) -> Bundle:
+    """Reuse the bundle, which is too large to hash and encode at each step of a reconcile."""
+    return Bundle(base, script_files())
 
 
 def _archive() -> bytes:
