@@ -38,7 +38,8 @@ def facts(folder: Path) -> list[str]:
         f"Machine: {os.cpu_count()} cores of {model}, {memory:.0f} GiB, {platform.system()} {platform.release()}, "
         f"{_filesystem(folder)}; load at the end {load} (1, 5, 15 minutes)",
         f"Versions: moorage {__version__} ({_commit()}), Python {platform.python_version()}, {packages}",
-        "Peers: kube-apiserver 1.34.3 with etcd 3.5.21 (fsync on, same disk), Keystone 30, Ory Hydra 2.3.0 on PostgreSQL",
+        "Peers: kube-apiserver 1.34.3 with etcd 3.5.21 (fsync on, same disk), Keystone 30, Ory Hydra 2.3.0 on PostgreSQL, "
+        "controller-runtime 0.25.3",
     ]
 
 

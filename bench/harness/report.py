@@ -44,6 +44,12 @@ SECTIONS = {
         "looks for existing clients and watches their Secrets, as Moorage does. Pocket-ID is simulated.",
         {"pocketid": ["per CPU-second"], "resync": [": CPU"], "scale": ["2500 OIDC clients"]},
     ),
+    "Pocket-ID, against an operator in Go": (
+        "The baseline is a small operator on controller-runtime, which does the work of the full kopf operator on kube-apiserver. It has\n"
+        "that library's defaults, including one worker. The second group of rows gives it as many workers as Moorage has. Lower is better.\n"
+        "After an edit, Moorage reads the client before and after it writes, which the baseline omits. CPU is the share of a core during the edits.",
+        {"go_operator": ["OIDC clients"]},
+    ),
     "Delegation": (
         "Keystone has one worker and is the limit of every row that uses it. Every token is audited durably.",
         {
