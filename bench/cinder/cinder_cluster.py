@@ -15,7 +15,7 @@ from ipaddress import IPv4Address
 from aiohttp import web
 
 from bench.harness.servers import NAMESPACE
-from moorage.app.wait.watch import objects
+from bench.harness.watching import objects
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload import names
