@@ -2,6 +2,7 @@
 
 from contextlib import contextmanager
 
+from playwright.async_api import expect
 from tests.real import environments
 from tests.real.horizon import LOCK, environment, horizon
 
@@ -33,9 +34,16 @@ class Panel:
     async def follow(self, control):
         async with self.page.expect_navigation():
             await control.click()
+        await self.wait_for_scripts()
 
     async def open(self):
-        return await self.page.goto(self.url + PATH)
+        response = await self.page.goto(self.url + PATH)
+        await self.wait_for_scripts()
+        return response
+
+    async def wait_for_scripts(self):
+        """Wait until Horizon handles clicks. jQuery starts Horizon's scripts from a timer, which can follow the load event."""
+        await self.page.evaluate("() => new Promise(resolve => window.jQuery ? jQuery(() => resolve()) : resolve())")
 
     async def rows(self):
         """The text of each row's cells, by grant ID and column title."""
@@ -58,6 +66,8 @@ class Panel:
         search = self.page.locator(".table_search")
         await search.locator(".dropdown-toggle").click()
         await search.locator(".dropdown-menu").get_by_text(f"{field} =", exact=True).click()
+        await expect(search.locator(".dropdown-title")).to_have_text(f"{field} =")
+
         await search.locator("input[type=text]").fill(text)
         await self.follow(self.page.get_by_role("button", name="Filter"))
         return set(await self.rows())
