@@ -210,6 +210,14 @@ def test_guarded_deletion_frees_sources(outcomes):
     }
 
 
+def test_repeated_deletion_frees_sources_after_any_interruption(outcomes):
+    left = outcomes("interrupted_cleanups.py")
+
+    assert left.pop("unrelated image")
+    assert {"before remove_snap", "during remove_snap", "during remove"} <= {name.rpartition(" ")[0] for name in left}
+    assert left == dict.fromkeys(left, 0)
+
+
 def test_unguarded_deletion_still_leaves_sources(outcomes):
     """The control. clone_guards.py can go once this fails on every supported release."""
     left = outcomes("deleted_clones.py", without="free-clone-sources")

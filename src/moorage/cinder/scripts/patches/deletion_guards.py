@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import time
+from collections.abc import Callable
 from importlib import import_module
 from typing import Any
 
@@ -29,20 +30,31 @@ def can_open(ioctx: Any, name: str) -> bool:
     return True
 
 
-def finish_removal(ioctx: Any, name: str) -> None:
-    """Finish the interrupted removal of an RBD image. Leave the image alone if it is whole or gone."""
+def retry_while_busy(remove: Callable[[], None]) -> None:
+    """Repeat the removal of an RBD image until Ceph has given up on a client that died with the image open."""
     rbd = import_module("rbd")
     deadline = time.monotonic() + BUSY_SECONDS
 
-    while not can_open(ioctx, name):
+    while True:
         try:
-            with contextlib.suppress(rbd.ImageNotFound):
-                nonblocking(rbd.RBD()).remove(ioctx, name)
+            remove()
             return
         except rbd.ImageBusy:
             if time.monotonic() > deadline:
                 raise
             time.sleep(1)
+
+
+def finish_removal(ioctx: Any, name: str) -> None:
+    """Finish the interrupted removal of an RBD image. Leave the image alone if it is whole or gone."""
+    rbd = import_module("rbd")
+
+    def remove_unless_whole() -> None:
+        if not can_open(ioctx, name):
+            nonblocking(rbd.RBD()).remove(ioctx, name)
+
+    with contextlib.suppress(rbd.ImageNotFound):
+        retry_while_busy(remove_unless_whole)
 
 
 def delete_volume_fully(delete: Function, driver: CephVolumeDriver, volume: Volume) -> None:
