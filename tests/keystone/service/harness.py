@@ -16,6 +16,7 @@ from typing import Any
 from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 from tests.crashpoints import Fence, cached_context, reconcile_until_stable
+from tests.e2e.cloud import Cloud
 from tests.e2e.example import NO_SCHEDULED_WORK
 from tests.keystone.service import directory_jobs, given
 from tests.real.prepared_apiserver import prepared_apiserver
@@ -127,6 +128,13 @@ class KeystoneHarness:
                 rt, Key(self.namespace, meta["name"]), {"status": obj["status"]}, subresource="status"
             )
         return created
+
+    async def delete(self) -> JsonObject:
+        """Delete the Keystone and wait until its children are gone. Return a manifest that recreates it."""
+        stored = await self.keystone()
+        await self.client.delete(KIND.resource, self.key, propagation="Foreground")
+        await Cloud(self.client, self.namespace).gone(KIND.resource, self.key.name, limit=30)
+        return {"metadata": {"name": self.key.name}, "spec": stored["spec"]}
 
     async def drive(self, fence: Fence | None = None) -> None:
         """Alternate a newly started controller and the simulated node until neither changes anything."""

@@ -64,11 +64,11 @@ async def after_a_push(env):
 
 
 async def test_rebuilt_keystone_pushes_to_another_path(env):
-    before, spec = await path(env), (await env.keystone())["spec"]
-    await env.client.delete(KIND.resource, env.key)
-    await Cloud(env.client, env.namespace).gone(kinds.PUSH_SECRET, PUSH.name, limit=30)
+    before = await path(env)
+    manifest = await env.delete()
     await env.client.delete(SECRET, KEYS)
-    await env.put(KIND.resource, {"metadata": {"name": "keystone"}, "spec": spec})
+
+    await env.put(KIND.resource, manifest)
     await env.drive()
     assert await path(env) not in (before, PLAIN_PATH)
 

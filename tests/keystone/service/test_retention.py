@@ -47,14 +47,6 @@ async def uids(env):
     return [obj["metadata"]["uid"] for obj in await data(env)]
 
 
-async def delete(env):
-    """Delete the Keystone and wait for its children, then return its manifest."""
-    stored = await env.keystone()
-    await env.client.delete(KIND.resource, env.key, propagation="Foreground")
-    await Cloud(env.client, env.namespace).gone(KIND.resource, "keystone", limit=30)
-    return {"metadata": {"name": "keystone"}, "spec": stored["spec"]}
-
-
 async def own_data(env):
     """Give the data the owner reference that release 0.2 set."""
     patch = {"metadata": {"ownerReferences": [owner_reference(ref_of(await env.keystone()))]}}
@@ -65,7 +57,7 @@ async def own_data(env):
 async def test_data_is_kept_and_reattached(client):
     async with running(client) as env:
         before = await uids(env)
-        manifest = await delete(env)
+        manifest = await env.delete()
         assert (await client.list(DEPLOYMENT, env.namespace)).items == ()
         await env.put(KIND.resource, manifest)
         await env.drive()
@@ -78,7 +70,7 @@ async def test_delete_policy_deletes_the_data(client, at_creation):
     async with running(client, **({"deletionPolicy": "Delete"} if at_creation else {})) as env:
         await client.patch(KIND.resource, env.key, {"spec": {"deletionPolicy": "Delete"}})
         await env.drive()
-        await delete(env)
+        await env.delete()
         for kind, name in DATA:
             await Cloud(client, env.namespace).gone(kind, name, limit=30)
 
@@ -88,7 +80,7 @@ async def test_returning_to_retain_releases_the_data(client):
         before = await uids(env)
         await client.patch(KIND.resource, env.key, {"spec": {"deletionPolicy": "Retain"}})
         await env.drive()
-        await delete(env)
+        await env.delete()
         assert await uids(env) == before
 
 
@@ -120,7 +112,7 @@ async def test_supplied_keys_are_never_deleted(client):
     async with keystone_harness(client, "cloud", spec={"deletionPolicy": "Delete"}) as env:
         await env.put(SECRET, given.secret("keystone-credential-keys", {"0": given.key(1), "1": given.key(2)}))
         await env.drive()
-        await delete(env)
+        await env.delete()
         assert not owners_of(await client.get(SECRET, Key(env.namespace, "keystone-credential-keys")))
 
 
@@ -147,7 +139,7 @@ async def test_argo_cd_cannot_prune_the_data(client, deleted):
             await client.patch(kind, Key(env.namespace, name), UNGUARD)
             await client.patch(kind, Key(env.namespace, name), {"metadata": {"annotations": {SYNC: "Validate=false"}}})
         if deleted:
-            await delete(env)
+            await env.delete()
         await env.drive()
         for obj in await data(env):
             assert not is_prunable(obj)
