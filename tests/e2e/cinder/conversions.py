@@ -20,9 +20,14 @@ REQUESTS = 20
 def memory_mib():
     import psutil
 
+    service = psutil.Process()
     total = 0
-    for process in (psutil.Process(), *psutil.Process().children(recursive=True)):
+    for process in (service, *service.children(recursive=True)):
         with contextlib.suppress(psutil.Error):
+            # Until a new child executes its program, it shares the service's memory and reports it as its own.
+            if process != service and process.cmdline() == service.cmdline():
+                continue
+
             usage = process.memory_info()
             total += usage.rss - usage.shared
     return total // MIB
@@ -38,22 +43,36 @@ def outcomes():
     subprocess.run(["qemu-img", "convert", "-O", "qcow2", "/tmp/raw", "/tmp/image"], check=True)
 
     running = set()
+    converted = set()
     finished = []
+    progress = threading.Condition()
 
     def download(_context, _id, file):
-        running.add(threading.get_ident())
+        with progress:
+            running.add(threading.get_ident())
         file.write(content)
+
+    def import_together(*command):
+        """Start `rbd import` once every running copy is converted, so that the imports overlap as large ones do."""
+        with progress:
+            converted.add(threading.get_ident())
+            progress.notify_all()
+            assert progress.wait_for(lambda: running <= converted, timeout=300)
+        return execute(*command)
 
     def create():
         volume = record(1)
         volume_utils.copy_image_to_volume(driver, ADMIN, volume, image, None, glance)
-        running.remove(threading.get_ident())
+        with progress:
+            running.remove(threading.get_ident())
         finished.append(volume)
 
     content = Path("/tmp/image").read_bytes()
     image = {"id": "image", "disk_format": "qcow2", "container_format": "bare", "size": len(content)}
     glance = mock.Mock(temp_images=None, download=download, show=lambda *_: image)
     driver = rbd_driver()
+    execute = driver._try_execute
+    driver._try_execute = import_together
 
     threads = [threading.Thread(target=create) for _ in range(REQUESTS)]
     for thread in threads:
