@@ -37,7 +37,11 @@ class DirectorySite(Site):
         self._call(lambda api: api.apply([*manifests, ca]))
 
     def users_succeed(self):
-        return self._call(lambda api: api.login("fry", "fry")).status == 201
+        return self.logs_in("fry")
+
+    def logs_in(self, user):
+        """Each user's password is their name."""
+        return self._call(lambda api: api.login(user, user)).status == 201
 
     def has_role(self):
         return (

@@ -100,6 +100,19 @@ def test_typo_that_disables_all_users_is_held_and_fails_if_forced(site):
     poll(lambda: status()["health"]["reason"] == "NoUsersFound", what="the backend is Failing", limit=60, interval=1)
 
     with site.replacing_pods():
+        enable_members_of("ship_crew")
+    assert site.has_role()
+
+    # Omitting the options would also admit the users outside the group, so that must be explicit.
+    site.declare_options(None)
+    until_held(site, "DirectoryRejects")
+    assert not site.logs_in("professor")
+
+    with site.replacing_pods():
+        site.declare_options({"user_enabled_emulation": "false"})
+    assert site.logs_in("professor")
+
+    with site.replacing_pods():
         site.declare_options(None)
     assert site.has_role()
 
