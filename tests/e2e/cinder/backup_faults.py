@@ -30,6 +30,7 @@ from oslo_concurrency.processutils import ProcessExecutionError
 from oslo_config.cfg import CONF
 
 from cinder import context, coordination, exception, objects, rpc
+from moorage.cinder.scripts.patches import deletion_guards
 from moorage.cinder.scripts.patches.patching import nonblocking
 
 MIB = 2**20
@@ -58,6 +59,16 @@ def nfs(*, patched=True):
 
     NFSBackupDriver._init_backup_repo_path = lambda _: str(EXPORT)
     return (NFSBackupDriver if patched else without_patches(NFSBackupDriver))(ADMIN)
+
+
+def volume_manager():
+    from cinder.volume.manager import VolumeManager
+
+    manager = VolumeManager("cinder.volume.drivers.rbd.RBDDriver", "backend", host="cinder@backend")
+    manager.driver = rbd_driver()
+    manager.driver.set_initialized()
+    manager.stats = {"pools": {}}
+    return manager
 
 
 def without_patches(driver):
@@ -257,6 +268,50 @@ def interrupted_deletion_of_a_clone_frees_its_source():
 
     rbd_driver().delete_volume(clone)
     return not [name for name in rbd.RBD().list(VOLUMES) if source.id in name]
+
+
+@contextlib.contextmanager
+def open_copy_for_a_backup():
+    """Yield a manager, the temporary volume of an attached volume's backup, and its image, which is open."""
+    manager = volume_manager()
+    manager.driver.configuration.rados_connection_retries = 1
+
+    volume = new_volume(b"data", host=manager.host, status="backing-up", previous_status="in-use")
+    backup = objects.Backup(ADMIN, volume_id=volume.id, status="creating", service="nfs", **OWNER)
+    backup.create()
+    copy, _ = manager.driver.get_backup_device(ADMIN, backup)
+
+    with rbd.Image(VOLUMES, copy.name) as image:
+        yield manager, copy, image
+
+
+@rule
+def busy_copy_for_a_backup_is_deleted_once_closed():
+    with open_copy_for_a_backup() as (manager, copy, image):
+        try_to_remove = manager.driver._try_remove_volume
+
+        def close_after_the_attempt(*args):
+            try:
+                return try_to_remove(*args)
+            finally:
+                image.close()
+
+        manager.driver._try_remove_volume = close_after_the_attempt
+        manager.delete_volume(ADMIN, copy)
+
+    return copy.deleted and copy.name not in rbd.RBD().list(VOLUMES)
+
+
+@rule
+def copy_for_a_backup_that_stays_busy_shows_an_error():
+    with (
+        open_copy_for_a_backup() as (manager, copy, _),
+        mock.patch.object(deletion_guards, "BUSY_SECONDS", 0),
+        contextlib.suppress(rbd.ImageBusy),
+    ):
+        manager.delete_volume(ADMIN, copy)
+
+    return objects.Volume.get_by_id(ADMIN, copy.id).status == "error_deleting"
 
 
 @rule
@@ -903,13 +958,7 @@ def checksums_need_no_memory():
 
 @rule
 def repeated_request_keeps_the_volume():
-    from cinder.volume.manager import VolumeManager
-
-    manager = VolumeManager("cinder.volume.drivers.rbd.RBDDriver", "backend", host="cinder@backend")
-    manager.driver = rbd_driver()
-    manager.driver.set_initialized()
-    manager.stats = {"pools": {}}
-
+    manager = volume_manager()
     volume = new_record(status="creating", host="cinder@backend#backend", attach_status="detached")
     first, second = (objects.Volume.get_by_id(ADMIN, volume.id) for _ in range(2))
     request = {

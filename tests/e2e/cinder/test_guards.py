@@ -65,7 +65,12 @@ CONTROLS = {
         "clone_of_an_encrypted_file_keeps_its_format",
     ],
     "create-once": ["repeated_request_keeps_the_volume"],
-    "finish-deletions": ["interrupted_deletion_of_a_volume_finishes", "deletion_fails_during_an_nfs_outage"],
+    "finish-deletions": [
+        "interrupted_deletion_of_a_volume_finishes",
+        "busy_copy_for_a_backup_is_deleted_once_closed",
+        "copy_for_a_backup_that_stays_busy_shows_an_error",
+        "deletion_fails_during_an_nfs_outage",
+    ],
     "free-clone-sources": ["interrupted_deletion_of_a_clone_frees_its_source"],
     "free-backup-snapshots": ["volume_keeps_only_snapshots_of_existing_backups"],
     "spool-checksums": ["checksums_need_no_memory"],

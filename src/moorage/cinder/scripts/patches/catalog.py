@@ -202,8 +202,10 @@ PATCHES = (
     ),
     Patch(
         "finish-deletions",
-        "An interrupted deletion of a Ceph volume, or of a backup on NFS, drops the record and keeps the data",
-        "The record stays until a repeated deletion has removed the data",
+        "An interrupted deletion of a Ceph volume, or of a backup on NFS, drops the record and keeps the data."
+        " An interrupted backup can leave its temporary Ceph volume `available`",
+        "The record stays until a repeated deletion has removed the data. The temporary volume is deleted,"
+        " or becomes `error_deleting` if its image stays open",
         {
             "volume": [uses(_RBD_CLIENT), wrap(f"{_RBD_DRIVER}.delete_volume", deletion_guards.delete_volume_fully)],
             "backup": [_READS_NFS_BACKUPS, wrap(f"{_NFS_TARGET}.delete_backup", nfs_backups.delete_fully)],

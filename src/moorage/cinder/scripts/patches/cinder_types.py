@@ -49,6 +49,9 @@ class Volume(Protocol):
     """The ID in that name, which differs from `id` after a move."""
     size: int
     """In GiB."""
+    status: str
+    use_quota: bool
+    """False for a temporary volume of a backup or a move."""
     volume_type_id: str
     encryption_key_id: str | None
     provider_location: str | None

@@ -1,6 +1,7 @@
 """Finish the removal of an RBD image after its client was killed.
 
-Ceph still lists such an image, but nobody can open it. Cinder concludes that it is gone, and drops the record.
+If the client was removing the image, Ceph still lists it, but nobody can open it. Cinder concludes that it is gone,
+and drops the record. If the client was backing it up, the image is still busy when Cinder deletes it.
 """
 
 from __future__ import annotations
@@ -61,4 +62,23 @@ def delete_volume_fully(delete: Function, driver: CephVolumeDriver, volume: Volu
     with import_module("cinder.volume.drivers.rbd").RADOSClient(driver) as client:
         finish_removal(client.ioctx, volume.name)
 
-    delete(driver, volume)
+    is_copy_for_backup = not volume.use_quota and volume.status == "backing-up"
+    if is_copy_for_backup:
+        _delete_copy_for_backup(delete, driver, volume)
+    else:
+        delete(driver, volume)
+
+
+def _delete_copy_for_backup(delete: Function, driver: CephVolumeDriver, volume: Volume) -> None:
+    """Delete the temporary volume that a backup has read, or fail so that it becomes `error_deleting`.
+
+    Cinder asks only once. After `VolumeIsBusy` it would make the copy `available`, which hides it from the audit.
+    """
+
+    def delete_or_raise_image_busy() -> None:
+        try:
+            delete(driver, volume)
+        except import_module("cinder.exception").VolumeIsBusy as error:
+            raise import_module("rbd").ImageBusy(f"{volume.name} is still open") from error
+
+    retry_while_busy(delete_or_raise_image_busy)
