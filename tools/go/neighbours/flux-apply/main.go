@@ -35,7 +35,12 @@ func check(err error) {
 
 func main() {
 	ctx := context.Background()
-	kube := must(client.New(must(clientcmd.BuildConfigFromFlags("", os.Args[1])), client.Options{}))
+	config := must(clientcmd.BuildConfigFromFlags("", os.Args[1]))
+
+	// Flux leaves rate limiting to the API server. The client's limiter could end the wait without naming an object.
+	config.QPS = -1
+
+	kube := must(client.New(config, client.Options{}))
 	poller := polling.NewStatusPoller(kube, kube.RESTMapper(), polling.Options{})
 	manager := ssa.NewResourceManager(kube, poller, ssa.Owner{Field: "kustomize-controller", Group: "kustomize.toolkit.fluxcd.io"})
 
