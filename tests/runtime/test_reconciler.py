@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from tests.crashpoints import Fence, cached_context, every_crash_point, reconcile_until_stable
@@ -364,6 +365,22 @@ async def test_deleted_object_in_a_stale_cache_is_done(client: Client) -> None:
         await client.delete(WIDGETS, KEY)
         assert await Reconciler(CONTROLLER, ctx)(KEY) == Done()
     assert await find(client, CONFIG_MAPS, "w-child") is None
+
+
+async def test_stale_cache_does_not_repeat_a_finished_cleanup(client: Client) -> None:
+    await create_widget(client, widget("w", finalizers=[FINALIZER]))
+    await client.delete(WIDGETS, KEY)
+    decide = Mock(wraps=CONTROLLER.decide)
+
+    async with cached_context(client, [CONTROLLER]) as ctx:
+        freeze_cache(ctx)
+        reconciler = Reconciler(replace(CONTROLLER, decide=decide), ctx)
+        await reconciler(KEY)
+        assert await find(client, WIDGETS, "w") is None
+
+        await reconciler(KEY)
+
+    assert decide.call_count == 1
 
 
 async def test_stale_cache_updates_an_owned_child_but_not_a_foreign_one(client: Client) -> None:

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from moorage.core.digest import json_digest
-from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of
 from moorage.kube.client import Client, PatchType
 from moorage.kube.errors import Conflict, NotFound
 
@@ -271,7 +271,14 @@ class ReconcileContext:
         self, rt: ResourceType, key: Key, finalizers: list[str], resource_version: str | None
     ) -> JsonObject:
         """Replace the finalizers. Raises Conflict if the object changed, so others' are never lost or restored."""
-        return await self.patch(rt, key, {"metadata": {"resourceVersion": resource_version, "finalizers": finalizers}})
+        patch = {"metadata": {"resourceVersion": resource_version, "finalizers": finalizers}}
+        response = await self.patch(rt, key, patch)
+
+        # Removing the last finalizer deletes the object, and the response keeps the old resourceVersion.
+        # The cache would therefore show the finalizer until the watch catches up, and the cleanup would run again.
+        if is_terminating(response) and not response["metadata"].get("finalizers"):
+            self.cache.forget(rt, key, response["metadata"]["uid"])
+        return response
 
     async def delete(self, rt: ResourceType, obj: JsonObject, *, propagation: str | None = None) -> None:
         """Delete an object by UID. It is not an error if it was already deleted or replaced."""
