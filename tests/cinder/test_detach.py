@@ -3,8 +3,9 @@
 import pytest
 from tests.cinder.harness import BACKEND, CINDER, Harness, cephx_key, copies, deployed
 from tests.crashpoints import every_crash_point
+from tests.keystone.service.harness import finished_job_status
 
-from moorage.cinder.backend.state import FORCE_RELEASE
+from moorage.cinder.backend.state import FINALIZER, FORCE_RELEASE
 from moorage.core.meta import Key
 from moorage.kube.resources import NAMESPACES
 from moorage.openstack.kinds import DEPLOYMENT, JOB, POD, SECRET
@@ -88,8 +89,7 @@ async def test_a_failed_job_keeps_the_finalizer_until_it_is_deleted(harness):
 async def test_force_release_skips_a_failing_removal(harness):
     harness.failing.add(REMOVAL)
     await detach(harness)
-    await harness.client.patch(BACKEND, harness.key("nfs-a"), {"metadata": {"annotations": {FORCE_RELEASE: "true"}}})
-    await harness.drive()
+    await force_release(harness)
     assert await harness.names(BACKEND) == ["nfs-a-b"]
     assert await harness.names(JOB, REMOVAL) == []
     assert harness.reasons("CinderBackend") == ["ServiceRemoveSkipped"]
@@ -99,18 +99,56 @@ async def test_the_job_of_an_earlier_backend_is_not_taken_for_success(harness):
     harness.held.add(REMOVAL)
     await detach(harness)
     old = await harness.get(JOB, REMOVAL)
-    await harness.client.patch(BACKEND, harness.key("nfs-a"), {"metadata": {"finalizers": None}})
+    await harness.client.patch(
+        JOB, harness.key(REMOVAL), {"status": finished_job_status(failed=False)}, subresource="status"
+    )
+    await remove_finalizer(harness)
+
     await harness.attach("nfs-a")
+    await harness.client.patch(BACKEND, harness.key("nfs-a"), {"metadata": {"finalizers": [FINALIZER]}})
     harness.held.clear()
-    await harness.drive()
     harness.failing.add(REMOVAL)
     await detach(harness)
+
     assert (await harness.get(JOB, REMOVAL))["metadata"]["uid"] != old["metadata"]["uid"]
     assert "nfs-a" in await harness.names(BACKEND)
 
 
-async def test_children_are_removed_after_a_finalizer_was_removed_by_hand(harness):
+async def remove_finalizer(harness):
     await harness.client.patch(BACKEND, harness.key("nfs-a"), {"metadata": {"finalizers": None}})
+
+
+async def remove_finalizer_and_reconcile(harness):
+    await remove_finalizer(harness)
+    await harness.drive()
+
+
+async def force_release(harness):
+    await harness.client.patch(BACKEND, harness.key("nfs-a"), {"metadata": {"annotations": {FORCE_RELEASE: "true"}}})
+    await harness.drive()
+
+
+@pytest.mark.parametrize("release", [remove_finalizer, remove_finalizer_and_reconcile, force_release])
+async def test_a_recreated_backend_starts_only_after_the_earlier_removal_has_stopped(harness, release):
+    harness.held.add(REMOVAL)
+    await detach(harness)
+    job = await harness.get(JOB, REMOVAL)
+    await harness.add_pod("removal", job, {"phase": "Running"}, finalizers=["example.com/slow"])
+    await release(harness)
+
+    await harness.attach("nfs-a")
+    await harness.drive()
+    assert VOLUME not in await harness.names(DEPLOYMENT)
+    assert (await harness.condition(BACKEND, "nfs-a", "ConfigProjected"))[:2] == ("False", "WaitingForProjection")
+
+    await harness.client.patch(POD, harness.key("removal"), {"metadata": {"finalizers": None}})
+    await harness.gone(JOB, REMOVAL)
+    await harness.drive()
+    assert (await harness.condition(BACKEND, "nfs-a", "ServiceUp"))[0] == "True"
+
+
+async def test_children_are_removed_after_a_finalizer_was_removed_by_hand(harness):
+    await remove_finalizer(harness)
     await detach(harness)
     assert await harness.names(DEPLOYMENT, "cinder-volume") == ["cinder-volume-nfs-a-b"]
     assert len(await harness.names(SECRET, "cinder-backend-")) == 1

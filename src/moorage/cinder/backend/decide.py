@@ -15,7 +15,7 @@ from moorage.runtime.projection import KEEP, replaced, rolled_out
 from moorage.runtime.spec import Finalized
 
 from . import manifests
-from .detach import detach, stop_service, sweep_secrets
+from .detach import detach, stop_earlier_removal, stop_service, sweep_secrets
 from .holds import edit_lacks_key, remove_check_job, storage_hold
 from .render import Unrenderable
 from .state import BackendState, Plan
@@ -44,6 +44,8 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return Waiting("WaitingForProjection", message, after=POLL)
     if state.deployment is not None and is_terminating(state.deployment):
         return Waiting("WaitingForProjection", "the previous volume service is still stopping", after=POLL)
+    if earlier_removal := stop_earlier_removal(state):
+        return earlier_removal
 
     if "VolumeService" not in state.done:
         projection = _projection(state, cinder, files) if files else []

@@ -47,6 +47,18 @@ def stop_service(state: BackendState) -> Plan | None:
     return state.once("StopVolumeService", Remove(DEPLOYMENT, live, "Foreground")) if live else None
 
 
+def stop_earlier_removal(state: BackendState) -> Plan | Waiting | None:
+    """Keep a new service from starting while the Job of an earlier backend with this name could still remove it."""
+    job = state.job
+    if job is None or not state.owns(job) or state.active_deployment is not None:
+        return None
+    if job_state(job) != "ending":
+        return Plan("ServiceRemove", (Remove(JOB, job, "Foreground"),))
+
+    message = f'Job "{job["metadata"]["name"]}" of an earlier backend with this name is still stopping'
+    return Waiting("WaitingForProjection", message, after=_POLL)
+
+
 def sweep_secrets(state: BackendState) -> Plan | None:
     return state.once("SweepSecrets", *remove_check_job(state), *(Remove(SECRET, secret) for secret in state.secrets))
 
@@ -121,7 +133,7 @@ def _release(state: BackendState, cinder: Cinder) -> Plan:
         (
             *remove_check_job(state),
             *(Remove(SECRET, secret) for secret in state.secrets),
-            *([Remove(JOB, job)] if job else []),
+            *([Remove(JOB, job, "Foreground")] if job else []),
             *([ForgetRemoval()] if annotated else []),
         ),
     )

@@ -297,7 +297,7 @@ def _orphans(ctx: ReconcileContext, cinder: Cinder, backends: Iterable[AttachedB
     for kind in indices.BACKEND_CHILD_KINDS:
         for child in ctx.cache.list(kind, index=indices.BACKEND_CHILDREN, value=cinder.metadata.uid):
             if backend_label(child) not in labels and not is_terminating(child):
-                yield Remove(kind, child, "Foreground" if kind == DEPLOYMENT else "Background")
+                yield Remove(kind, child, "Background" if kind == SECRET else "Foreground")
 
 
 def _last_purge(ctx: ReconcileContext, cron_job: JsonObject | None) -> JsonObject | None:
