@@ -12,13 +12,12 @@ import contextlib
 import json
 import shutil
 import socket
+import subprocess
 import sys
 import tempfile
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-
-import keycloak as keycloak_program
 
 from moorage.app.connection.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
@@ -195,10 +194,15 @@ async def run_steps(env: Environment, client: Client) -> None:
         log(f"  containers of Keystone: {', '.join(containers)}; the administrator's login {works}")
 
 
+def install_keycloak() -> None:
+    """Build Keycloak unless it is cached. If that fails, the installer prints the reason and the demo exits."""
+    installer = subprocess.run([sys.executable, ROOT / "tools/testbeds/keycloak.py"], check=False)
+    if installer.returncode:
+        raise SystemExit(installer.returncode)
+
+
 async def main() -> None:
     """Start the servers, run the demo and clean up everything except the screenshots."""
-    if keycloak_program.main():
-        raise SystemExit(1)
     folder, authority = Path(tempfile.mkdtemp(prefix="moorage-demo-")), Authority()
     base = f"https://{GATEWAY[0]}:{choose_port(*GATEWAY)}"
     clients = [
@@ -232,4 +236,5 @@ async def main() -> None:
 
 
 if __name__ == "__main__":
+    install_keycloak()
     run_until_signal(main)

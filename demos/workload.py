@@ -25,7 +25,7 @@ from tests.real.kubectl import MATCHING
 from tests.real.kubernetes import kubernetes
 from tests.real.process import Command, poll, running
 from tests.real.service_accounts import ServiceAccount
-from tools import conformance
+from tools.testbeds import conformance
 
 from demos.steps import expect, keep_running, log, run_demo
 
