@@ -31,6 +31,10 @@ class Gate(RuleBasedStateMachine):
         self.has_consented = False
         self.is_unusable = False
         self.removed_roles = set()
+        self.served_search = (self.served.search, self.has_consented)
+        """The running search, and whether it has the other IDs."""
+        self.replaced_search = None
+        """The one before it. A return to it is a revert, which may omit a line."""
 
     def teardown(self):
         self.run(self.stack.aclose())
@@ -152,11 +156,22 @@ class Gate(RuleBasedStateMachine):
         self.run(self.site.declare(declared))
         self._settle()
 
+    def _record_search(self):
+        search = (self.served.search, self.has_consented)
+        if search != self.served_search:
+            self.replaced_search = self.served_search
+            self.served_search = search
+
     def _settle(self):
         site = self.site
         before = self.served
+        self._record_search()
+        declared_search = (self.declared.search, self.awaits_consent or self.has_consented)
+        is_revert = declared_search == self.replaced_search
+
         self.run(site.settle())
         self.served = self.run(site.served())
+        self._record_search()
 
         self.declared_since_ready.add(self.declared)
         if state_of(self.run(site.stored())).ready:
@@ -164,7 +179,8 @@ class Gate(RuleBasedStateMachine):
 
         if site.works(before):
             assert site.works(self.served), "failing settings replaced working ones"
-            assert not self.served.is_mistake_after(before), "a mistake has cost somebody their access"
+            serves_mistake = self.served.is_mistake_after(before, is_revert=is_revert)
+            assert not serves_mistake, "a mistake has cost somebody their access"
             assert not self.removed_roles & self.run(site.granted()), "a removal of access waits"
             if site.shows_password or self.declared.password == before.password:
                 assert self.served.leavers == self.declared.leavers, "a narrower filter waits"
@@ -176,13 +192,18 @@ class Gate(RuleBasedStateMachine):
         if site.has_ids:
             assert self.run(site.serves_other_ids()) == self.has_consented, "the IDs do not follow the consent"
 
-        is_good = site.works(self.declared) and not self.declared.is_mistake_after(before)
+        is_good = site.works(self.declared) and not self.declared.is_mistake_after(before, is_revert=is_revert)
         if is_good:
             self.is_rejected = False
         if self.is_rejected:
             assert self.served != self.declared, "a rejection was forgotten"
 
-        if self.awaits_consent or self.is_unusable:
+        omits_filter = before.hides_group and not self.declared.hides_group
+        widens_untested = omits_filter and not site.works(self.declared)
+        if widens_untested:
+            assert self.served.hides_group, "an omitted filter has rolled out without passing its test"
+
+        if self.awaits_consent or self.is_unusable or widens_untested:
             if self.is_rejected is False:
                 self.is_rejected = None  # behind another hold, the settings may or may not have been tested
         elif is_good:
