@@ -1,4 +1,4 @@
-# Argo CD health checks for all of Moorage's kinds, as a patch for the ConfigMap argocd-cm:
+# Argo CD health checks and comparison rules for Moorage's kinds, as a patch for the ConfigMap argocd-cm:
 #   kubectl patch configmap argocd-cm -n argocd --type merge --patch-file examples/argocd/health-checks.yaml
 apiVersion: v1
 kind: ConfigMap
@@ -131,3 +131,15 @@ data:
   resource.customizations.health.pocketid.internal_PocketIDAPI: *health
   resource.customizations.health.pocketid.internal_PocketIDOIDCClient: *health
   resource.customizations.health.delegation.moorage.internal_DelegatableService: *health
+
+  # With ServerSideApply=true, Argo CD does not expect the API server to add defaults to the items of a list, and stays
+  # OutOfSync. These rules ignore only the default values, so any other value is still compared.
+  resource.customizations.ignoreDifferences.keystone.openstack.c5c3.io_Keystone: |
+    jqPathExpressions:
+      - .spec.middleware[]?.position | select(. == "before")
+  resource.customizations.ignoreDifferences.pocketid.internal_PocketIDAPI: |
+    jqPathExpressions:
+      - .spec.permissions[]?.cimdAccess | select(. == false)
+  resource.customizations.ignoreDifferences.pocketid.internal_PocketIDOIDCClient: |
+    jqPathExpressions:
+      - .spec.federatedIdentities[]?.replayProtection | select(. == false)

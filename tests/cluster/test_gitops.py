@@ -186,6 +186,39 @@ def test_every_example_stays_synced(cluster, examples, options, tmp_path):
         app.delete()
 
 
+@pytest.mark.parametrize(
+    ("kind", "list_name", "item", "field", "default", "other"),
+    [
+        ("Keystone", "middleware", {"name": "audit", "filterFactory": "audit:factory"}, "position", "before", "after"),
+        ("PocketIDAPI", "permissions", {"key": "orders.read", "name": "Read orders"}, "cimdAccess", False, True),
+        ("PocketIDOIDCClient", "federatedIdentities", {"issuer": "https://127.0.0.1"}, "replayProtection", False, True),
+    ],
+    ids=["middleware", "permissions", "federatedIdentities"],
+)
+def test_defaults_in_lists_stay_synced_and_hide_no_edit(
+    cluster, examples, tmp_path, kind, list_name, item, field, default, other
+):
+    resource = next(found for found in examples if found["kind"] == kind)
+    namespace, name = resource["metadata"]["namespace"], resource["metadata"]["name"]
+
+    def sync(declared):
+        """Return the value that the API server has stored."""
+        resource["spec"][list_name] = [declared]
+        app.commit(resource=[resource])
+        assert_stays_synced(app)
+
+        [stored] = cluster.get(namespace, f"{kind}/{name}")["spec"][list_name]
+        return stored[field]
+
+    app = Application.create(cluster, "defaults", tmp_path, "default", "ServerSideApply=true")
+    try:
+        assert sync(item) == default
+        assert sync(item | {field: other}) == other
+        assert sync(item) == default
+    finally:
+        app.delete()
+
+
 class TestChart:
     @pytest.fixture(scope="class", autouse=True)
     @classmethod

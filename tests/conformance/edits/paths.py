@@ -9,6 +9,11 @@ ANY = "*"
 """Stands for any index of a list, or any key of a map."""
 
 
+def is_atomic(schema):
+    default = "atomic" if schema.get("type") == "array" else "granular"
+    return schema.get("x-kubernetes-list-type", schema.get("x-kubernetes-map-type", default)) == "atomic"
+
+
 def spec_schema(crd):
     return crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
 

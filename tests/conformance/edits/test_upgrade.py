@@ -13,7 +13,17 @@ import pytest
 import yaml
 from tests.compatibility.archives import unpack
 from tests.compatibility.releases import COMMITS
-from tests.conformance.edits.paths import at, declared, dotted, emptied, filled, removed, replaced, spec_schema
+from tests.conformance.edits.paths import (
+    at,
+    declared,
+    dotted,
+    emptied,
+    filled,
+    is_atomic,
+    removed,
+    replaced,
+    spec_schema,
+)
 from tests.conformance.edits.samples import samples
 from tests.conformance.edits.server import Server
 from tests.conformance.play import Target
@@ -36,11 +46,6 @@ ALLOWED = ("spec", "allowedNamespaces")
 def released_crd(name):
     command = ["git", "show", f"{COMMITS[RELEASE]}:deploy/crds/{name}.yaml"]
     return yaml.safe_load(subprocess.check_output(command, cwd=Path(__file__).parent))
-
-
-def is_atomic(schema):
-    default = "atomic" if schema.get("type") == "array" else "granular"
-    return schema.get("x-kubernetes-list-type", schema.get("x-kubernetes-map-type", default)) == "atomic"
 
 
 @cache

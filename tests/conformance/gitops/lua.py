@@ -4,6 +4,8 @@ import subprocess
 from pathlib import Path
 
 PATCH = Path(__file__).parents[3] / "examples" / "argocd" / "health-checks.yaml"
+RULE_PREFIX = "resource.customizations.ignoreDifferences."
+"""Marks the keys of that patch that hold comparison rules instead of scripts."""
 
 # Argo CD does not open the string, math and io libraries for a script from its ConfigMap.
 _RUNNER = """

@@ -203,7 +203,8 @@ def test_the_guide_shows_the_tested_application():
 
 
 def test_argo_cd_patch_has_one_script_for_every_kind():
-    scripts = yaml.safe_load(lua.PATCH.read_text())["data"]
+    settings = yaml.safe_load(lua.PATCH.read_text())["data"]
+    scripts = {key: text for key, text in settings.items() if not key.startswith(lua.RULE_PREFIX)}
 
     assert set(scripts) == {lua.script_key(kind.group, kind.kind) for kind in KINDS}
     assert len(set(scripts.values())) == 1
