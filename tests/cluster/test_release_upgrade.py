@@ -94,7 +94,8 @@ def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, dir
         ("681f8c6", 90, True),
         ("72ea0cd", 90, True),
         ("5ec033f", 90, True),
-        pytest.param("48cd4ac", 90, True, id="latest"),
+        ("48cd4ac", 90, True),
+        pytest.param("d236467", 90, True, id="latest"),
     ],
 )
 def test_tokens_grants_and_revocations_survive_an_upgrade(

@@ -8,5 +8,6 @@ COMMITS = {
     "0.5.0": "72ea0cd",
     "0.6.0": "5ec033f",
     "0.7.0": "48cd4ac",
+    "0.8.0": "d236467",
 }
 RELEASES = tuple(COMMITS)

@@ -58,12 +58,15 @@ class RecordingShell:
         document = json.loads(done.stdout) if command.endswith("-o json") and done.stdout else None
         self.results.append(Result(command, done.returncode, document))
 
-    def run(self, command):
-        localized = command.replace("5000", str(self.port))
+    def localized(self, text):
+        """A page's command or edit, with this shell's port and the test's servers."""
+        text = text.replace("5000", str(self.port))
         for example, real in self.replacements.items():
-            localized = localized.replace(example, real)
+            text = text.replace(example, real)
+        return text
 
-        script = "\n".join([*self.exports, localized])
+    def run(self, command):
+        script = "\n".join([*self.exports, self.localized(command)])
         environment = {name: value for name, value in user_environment().items() if not name.startswith("XDG_")}
         environment |= {"HOME": str(self.home), "PATH": f"{self.venv}/bin:{environment['PATH']}"}
 

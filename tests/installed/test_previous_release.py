@@ -111,7 +111,7 @@ def use_directory(shell, directory):
 def follow(shell, page, directory):
     for language, block in fences(page):
         if language == "yaml":
-            apply_edit(shell.home, block)
+            apply_edit(shell.home, shell.localized(block))
 
         for command in block_commands(language, block):
             shell.paste(command)
@@ -120,6 +120,13 @@ def follow(shell, page, directory):
             if command.startswith("moorage apply --wait"):
                 for inspection in AFTER_EACH_APPLY:
                     shell.record(f"moorage {inspection} -o json")
+
+
+def offboard_directory_user(shell, page, directory):
+    """This section needs the directory, which the later guides attach."""
+    for block in blocks(page, "A directory user", "shell"):
+        shell.paste(block.strip())
+        act_for_bob(shell, directory, after=block)
 
 
 def attach_to_existing_cloud(shell, page, directory):
@@ -155,6 +162,7 @@ def test_pages(shells, release, tmp_path):
             try:
                 for page in pages:
                     follow(shell, page, corp)
+                offboard_directory_user(shell, guides / "offboard.md", corp)
                 attach_to_existing_cloud(shell, guides / "existing-cloud.md", staff)
             finally:
                 shell.run("moorage down")

@@ -25,7 +25,7 @@ from moorage.node.images.sources import debian_sources, host_apt_options
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:{suite}"
-RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f", "48cd4ac")
+RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f", "48cd4ac", "d236467")
 
 
 def build_base(builder: Builder, suite: str) -> None:
