@@ -97,7 +97,8 @@ async def test_revoking_the_users_token_stops_renewal(service, cloud):
 
 
 async def test_deleting_the_application_credential_stops_renewal(service, cloud):
-    credential_id, token = cloud.alice.application_credential()
+    # With the in-memory cache, Keystone 2025.1 rejects its own response if it lists a newly created role.
+    credential_id, token = cloud.alice.application_credential(roles=[{"name": "member"}])
     renewed = (await service.renew((await service.exchange(token)).token)).token
     cloud.call("DELETE", f"/users/{cloud.alice.id}/application_credentials/{credential_id}", token=cloud.system_token)
     assert (await service.renew(renewed)).error == (400, "invalid_grant")
