@@ -1407,6 +1407,13 @@ spec:
                     required:
                     - digest
                     - until
+                  replacedConditions:
+                    type: array
+                    items:
+                      type: string
+                    description: Identifies the conditions of mapping rules that stay beside their replacements until a hold
+                      ends.
+                    x-kubernetes-list-type: atomic
                 required:
                 - settings
               samlSPMetadataSecretName:

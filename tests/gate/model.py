@@ -29,6 +29,8 @@ class Gate(RuleBasedStateMachine):
         self.declared_since_ready = set()
         self.awaits_consent = False
         self.has_consented = False
+        self.omits_condition = False
+        """Whether the declared rule lacks a condition whose removal nobody has forced."""
         self.is_unusable = False
         self.removed_roles = set()
         self.served_search = (self.served.search, self.has_consented)
@@ -74,6 +76,21 @@ class Gate(RuleBasedStateMachine):
     @rule()
     def exclude_leaver(self):
         self._declare(leavers=self.declared.leavers + 1)
+
+    @precondition(lambda self: self.site.has_rules and (self.site.has_condition or self.omits_condition))
+    @rule()
+    def toggle_lost_condition(self):
+        self.omits_condition = not self.omits_condition
+        self.site.has_condition = not self.omits_condition
+        self.run(self.site.declare_rules())
+        self._settle()
+
+    @precondition(lambda self: self.site.has_rules and len(self.site.teams) > 1)
+    @rule()
+    def remove_team(self):
+        self.site.teams = self.site.teams[:-1]
+        self.run(self.site.declare_rules())
+        self._settle()
 
     @precondition(lambda self: self.declared != self.served)
     @rule()
@@ -129,11 +146,15 @@ class Gate(RuleBasedStateMachine):
         self.site.is_locked = False
         self._settle()
 
-    @precondition(lambda self: not self.is_unusable and (self.awaits_consent or self.declared != self.served))
+    @property
+    def _needs_force(self):
+        return self.awaits_consent or self.omits_condition
+
+    @precondition(lambda self: not self.is_unusable and (self._needs_force or self.declared != self.served))
     @rule()
     def force(self):
         """Settings with other IDs are tested only after the consent, so their rejection may need a second force."""
-        for _ in range(1 + self.awaits_consent):
+        for _ in range(1 + self._needs_force):
             if held := held_change_of(self.run(self.site.stored())):
                 self.run(self.site.annotate(FORCE_ROLLOUT, held.revision))
                 self.run(self.site.settle())
@@ -142,7 +163,7 @@ class Gate(RuleBasedStateMachine):
         assert self.served == self.declared, "a forced edit is still held"
 
         self.has_consented |= self.awaits_consent
-        self.awaits_consent = self.is_rejected = False
+        self.awaits_consent = self.omits_condition = self.is_rejected = False
         self.run(self.site.annotate(FORCE_ROLLOUT, None))
         self._settle()
 
@@ -191,6 +212,10 @@ class Gate(RuleBasedStateMachine):
             assert self.served.hides_group == before.hides_group, "a part of a held edit has skipped its test"
         if site.has_ids:
             assert self.run(site.serves_other_ids()) == self.has_consented, "the IDs do not follow the consent"
+        if site.has_rules:
+            admitted = site.admitted_values()
+            assert ("strong" in admitted) == (site.has_condition or self.omits_condition), "a lost condition rolled out"
+            assert admitted - {"strong"} == set(site.teams), "a narrower rule waits"
 
         is_good = site.works(self.declared) and not self.declared.is_mistake_after(before, is_revert=is_revert)
         if is_good:
@@ -203,7 +228,7 @@ class Gate(RuleBasedStateMachine):
         if widens_untested:
             assert self.served.hides_group, "an omitted filter has rolled out without passing its test"
 
-        if self.awaits_consent or self.is_unusable or widens_untested:
+        if self._needs_force or self.is_unusable or widens_untested:
             if self.is_rejected is False:
                 self.is_rejected = None  # behind another hold, the settings may or may not have been tested
         elif is_good:

@@ -45,6 +45,8 @@ def test_random_steps(site, examples):
         (Provider, "mistype_address toggle_change_of_ids toggle_outage toggle_change_of_ids"),
         (Provider, "toggle_change_of_ids remove_access"),
         (Provider, "mistype_password toggle_unusable_edit toggle_outage toggle_unusable_edit"),
+        (Provider, "toggle_lost_condition remove_team remove_access toggle_lost_condition good_edit"),
+        (Provider, "mistype_address toggle_lost_condition toggle_change_of_ids remove_team force"),
         (Database, "mistype_address toggle_unusable_edit toggle_outage toggle_unusable_edit"),
         (Database, "rotate_server_first rotate_secret_first"),
         (Export, "mistype_address toggle_outage toggle_unusable_edit"),

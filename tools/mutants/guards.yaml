@@ -49,8 +49,12 @@ moorage/keystone/backend/reconcile/ldap/lookups.py:
 moorage/app/wait/obstacles.py:
   tests: [tests/cli/test_wait_holds.py]
   functions: [_names_other_provider]
+moorage/keystone/backend/settings/mappings/omissions.py:
+  tests: [tests/keystone/backend/rollout/test_lost_lines.py]
+moorage/keystone/backend/settings/compare/lost_lines.py:
+  tests: [tests/keystone/backend/rollout/test_lost_lines.py]
 moorage/keystone/backend/rollout/removals.py:
-  tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend/settings/test_bearer.py]
+  tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend/settings/test_bearer.py, tests/keystone/backend/rollout/test_lost_lines.py]
   equivalent:
     - reason: A candidate that only removes access starts from rules, and has rules. The default only satisfies mypy.
       mutants:

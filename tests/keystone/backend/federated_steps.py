@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject
 from moorage.runtime.spec import Event
 
-from .harness import KEY, Harness, conditions
+from .harness import BACKENDS, KEY, Harness, conditions
 from .waiting import settle
 
 
@@ -27,6 +28,16 @@ async def roll_out(env: Harness, events: list[Event] | None = None) -> None:
     """Simulate a completed rollout of the declared configuration."""
     await env.attach(KEY.name)
     await settle(env, events)
+
+
+async def force(env: Harness) -> None:
+    """Force the change that the next reconcile holds back."""
+    await settle(env)
+    stored = await env.stored()
+    assert stored is not None
+    annotations = {FORCE_ROLLOUT: stored["status"]["heldChange"]["revision"]}
+    await env.client.patch(BACKENDS, KEY, {"metadata": {"annotations": annotations}})
+    await settle(env)
 
 
 def condition_message(obj: JsonObject | None, type_: str) -> str:

@@ -137,6 +137,7 @@ async def test_issuer_edits_keep_other_remote_ids(env):
     for issuer in ("https://second.example.org", "https://third.example.org", ISSUER):
         await env.edit(oidc={"issuer": issuer})
         await env.converge()
+        await env.follow_advice(FORCE_ROLLOUT)
         assert set(env.cloud.federated.providers["corp"]["remote_ids"]) == {ENTITY_ID, issuer}
 
 

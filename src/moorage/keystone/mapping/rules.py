@@ -11,6 +11,8 @@ from moorage.keystone.types.federation import MappingLocal, MappingRemote, Mappi
 
 LISTS: Final = ("any_one_of", "not_any_of", "blacklist", "whitelist")
 """A remote entry may have at most one of these lists."""
+ANY_VALUE: Final = "^.*$"
+"""The pattern by which a manifest states that a list admits every value."""
 PROJECTS_JSON: Final = "projects_json"
 """The member of a local entry that schema 3.0 adds."""
 SCHEMA_1: Final = "1.0"

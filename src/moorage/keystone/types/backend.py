@@ -427,6 +427,11 @@ class Accepted(Model):
         None, doc='Whether the force-rollout annotation was already "true", so that it forces no further change of IDs.'
     )
     replaced_search: ReplacedSearch | None = field(None, doc="Lets a revert of the last LDAP edit roll out.")
+    replaced_conditions: tuple[str, ...] | None = field(
+        None,
+        doc="Identifies the conditions of mapping rules that stay beside their replacements until a hold ends.",
+        list_type="atomic",
+    )
 
 
 class AdoptedProvider(Model):

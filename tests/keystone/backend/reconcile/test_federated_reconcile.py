@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from tests.crashpoints import reconcile_until_stable
-from tests.keystone.backend.federated_steps import attached, condition_message, roll_out, write_paths
+from tests.keystone.backend.federated_steps import attached, condition_message, force, roll_out, write_paths
 from tests.keystone.backend.harness import (
     BACKENDS,
     ISSUER,
@@ -368,7 +368,7 @@ async def test_old_issuer_is_kept_until_the_rollout_completes(env: Harness) -> N
         item: f"https://new.example.org/{item}" for item in ("authorizationEndpoint", "tokenEndpoint", "jwksURI")
     }
     await env.edit(oidc={"issuer": "https://new.example.org", "endpoints": endpoints})
-    await settle(env)
+    await force(env)
     assert found["remote_ids"] == [ISSUER, "https://new.example.org"]
     assert found["enabled"] is True
     assert conditions(await env.stored())["Ready"] == "False/NotAllReady"
@@ -670,13 +670,13 @@ async def test_a_long_issuer_is_required_by_the_mapping_instead_of_a_remote_id(e
 async def test_a_remote_id_stays_until_a_long_issuer_is_rolled_out(env: Harness) -> None:
     await attached(env)
     await env.edit(oidc={"issuer": LONG_ISSUER})
-    await settle(env)
+    await force(env)
     assert env.stub.federated.providers["acme"]["remote_ids"] == [ISSUER]
     await roll_out(env)
     assert env.stub.federated.providers["acme"]["remote_ids"] == []
     assert conditions(await env.stored())["Ready"] == "True/AllReady"
     await env.edit(oidc={"issuer": ISSUER})
-    await settle(env)
+    await force(env)
     assert env.stub.federated.providers["acme"]["remote_ids"] == [ISSUER]
 
 

@@ -161,6 +161,12 @@ async def test_claim_of_a_kept_rule_stays_protected(env):
     assert await env.served_files() == files
 
 
+async def test_corrected_rule_is_not_held_for_the_condition_that_it_replaced(env):
+    assert await declare(env, rule(env, "mallory", **project("membr")))
+
+    assert await declare(env, rule(env, "mallory")) is None
+
+
 async def test_one_force_covers_rules_and_secret(env):
     await env.secret("client", clientSecret="mistyped")
     change = await declare(env, rule(env, **project("membr")))

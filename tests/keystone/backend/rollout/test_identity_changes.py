@@ -179,6 +179,7 @@ async def test_a_backend_that_was_never_served_is_not_held(env):
     [
         {"oidc": {"identityProviderName": "other"}},
         {"oidc": {"protocolID": "mapped"}},
+        {"oidc": {"issuer": "https://127.0.0.1:1/other"}},
         {"mappings": BY_SUBJECT, "groups": [{"name": "new", "roleAssignments": [{"role": "reader", "domain": True}]}]},
     ],
 )
@@ -191,6 +192,18 @@ async def test_a_held_federation_edit_writes_nothing_to_keystone(env, edit):
     assert env.stub.writes() == []
     await force(env)
     assert env.stub.writes()
+
+
+async def test_true_forces_a_new_issuer_until_it_is_rolled_out(env):
+    await env.oidc()
+    await roll_out(env)
+    await env.edit(oidc={"issuer": "https://127.0.0.1:1/other"})
+    await annotate(env, "true")
+    await settle(env)
+
+    await roll_out(env)
+
+    assert env.stub.federated.providers["acme"]["remote_ids"] == ["https://127.0.0.1:1/other"]
 
 
 async def test_removing_all_rules_disables_logins_during_a_hold(env):

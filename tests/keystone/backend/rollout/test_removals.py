@@ -11,7 +11,7 @@ from tests.keystone.roles import group
 from moorage.core.outcome import Done
 from moorage.keystone.backend.reconcile.federation.report import report
 from moorage.keystone.backend.reconcile.plan import Failure, UpdateDomain
-from moorage.keystone.backend.rollout.identity_gate import gate, record
+from moorage.keystone.backend.rollout.identity_gate import gate, record, with_replaced_conditions
 from moorage.keystone.backend.rollout.removals import with_fields, with_removals
 from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.rules import keystone_rules
@@ -400,8 +400,8 @@ def test_random_edit_adds_no_access_and_changes_no_id(seed):
     for _ in range(200):
         rules = [random_rule(draw) for _ in range(draw.randint(1, 4))]
         accepted = backend(rules)
-        declared = backend(edited(draw, rules), protocolID="renamed")
-        gated = gate(held(accepted, declared))
+        declared = held(accepted, backend(edited(draw, rules), protocolID="renamed"))
+        gated = gate(declared)
         result = gated.backend
 
         # An edit that only removes access applies as declared, and is as free to change IDs as without a hold.
@@ -414,7 +414,11 @@ def test_random_edit_adds_no_access_and_changes_no_id(seed):
             assert user == before[person][0] or is_as_declared
 
         assert gate(result).backend == result
-        assert gate(held(result, declared)).held.fields == gated.held.fields
+        status = Status(accepted=with_replaced_conditions(record(result), result, declared))
+        fields = set(gate(declared.model_copy(update={"status": status})).held.fields)
+
+        # Once a rule is deleted because nobody matches both versions, its replacement is a new rule and omits nothing.
+        assert {path for path in gated.held.fields if not path.endswith(".remote")} <= fields <= set(gated.held.fields)
 
     assert intersections >= 10
 

@@ -11,7 +11,7 @@ from moorage.keystone.backend.settings.compare.edits import risky_edits
 from moorage.keystone.backend.settings.compare.ldap_options import access_warnings
 from moorage.keystone.backend.settings.mappings.rule_edits import rule_edit_warnings
 from moorage.keystone.types.backend import KIND
-from moorage.keystone.types.federation import DEFAULT_SCOPES, MappingRule
+from moorage.keystone.types.federation import DEFAULT_SCOPES, MappingLocal, MappingRule
 from moorage.openstack.scripts.access_change import AccessChange
 
 SUB = {"query_scope": "sub"}
@@ -229,7 +229,7 @@ def rule(claim="OIDC-groups", **condition):
         ([rule("OIDC-group", anyOneOf=["a", "b"])], True),
         ([rule(anyOneOf=["a", "bb"])], True),
         ([rule(anyOneOf=["a", "b"], regex=True)], True),
-        ([rule()], True),
+        ([rule()], False),  # held back
         ([rule("HTTP_OIDC_GROUPS", anyOneOf=["b", "a"])], False),
         ([rule(anyOneOf=["a"])], False),
         ([rule(anyOneOf=["a", "b", "c"])], False),
@@ -237,7 +237,7 @@ def rule(claim="OIDC-groups", **condition):
         ([], False),
     ],
 )
-def test_rule_warns_of_a_replaced_or_lost_condition(declared, warns):
+def test_rule_warns_of_a_replaced_condition(declared, warns):
     paths = [text.partition(":")[0] for text in rule_edit_warnings([rule(anyOneOf=["a", "b"])], declared)]
 
     assert paths == (["spec.mappings[0].remote"] if warns else [])
@@ -251,14 +251,13 @@ def test_provider_setting_warns_only_when_it_is_removed(setting):
     assert list(risky_edits(without_it, with_it)) == []
 
 
-def test_rule_warns_of_a_lost_user_name():
-    named, unnamed = (
-        MappingRule.model_validate({"remote": [{"type": "OIDC-sub"}], "local": [{"user": {"id": "{0}", **name}}]})
-        for name in ({"name": "user-{0}"}, {})
+def test_rule_for_another_group_warns_of_fewer_conditions():
+    old, new = (
+        item.model_copy(update={"local": (MappingLocal(group={"id": group}),)})
+        for item, group in ((rule(anyOneOf=["a"]), "1"), (rule(), "2"))
     )
 
-    assert [text.partition(":")[0] for text in rule_edit_warnings([named], [unnamed])] == ["spec.mappings[0].local"]
-    assert list(rule_edit_warnings([unnamed], [named])) == []
+    assert [text.partition(":")[0] for text in rule_edit_warnings([old], [new])] == ["spec.mappings[0].remote"]
 
 
 @pytest.mark.parametrize(("claim", "warnings"), [("OIDC-group", 1), ("OIDC-email", 0)])

@@ -17,7 +17,7 @@ from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
-from .identity_gate import accepted_backend, gate
+from .identity_gate import accepted_backend, gate, with_restored_rules
 from .removals import with_shorter_sessions, without_removed_clients
 
 _LIMITS: Final = ("user_filter", "group_filter", "query_scope", "group_ad_nesting", ENABLED_PREFIX)
@@ -62,7 +62,7 @@ def applied_removals(backend: KeystoneIdentityBackend) -> str:
 
 
 def waiting_removals(backend: KeystoneIdentityBackend) -> list[str]:
-    """Return the paths of the fields. An address or an omitted LDAP setting states no removal."""
+    """Return the paths of the fields. An address or a lost line states no removal."""
     accepted = accepted_backend(backend)
     if accepted is None or backend.status.held_change is None or backend.metadata.deletion_timestamp:
         return []
@@ -98,7 +98,8 @@ def _of_directory(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityB
 def _of_provider(accepted: KeystoneIdentityBackend, declared: KeystoneIdentityBackend) -> Iterator[str]:
     yield from changed_fields(accepted, with_shorter_sessions(without_removed_clients(accepted, declared), declared))
 
-    if Effect.CUTS_ACCESS in of_rules(_without_sources(accepted.spec), _without_sources(declared.spec)):
+    stated = with_restored_rules(accepted, declared)
+    if Effect.CUTS_ACCESS in of_rules(_without_sources(accepted.spec), _without_sources(stated.spec)):
         yield "spec.mappings"
 
 

@@ -90,13 +90,10 @@ def _extra(group: str, item: ExtraRoleAssignment, home: str) -> Assignment:
 
 
 def lost_roles_warnings(old: Spec, new: Spec) -> Iterator[str]:
-    """Warn about an edit that drops `roleOwnership` or a list of roles.
+    """Warn about an edit that drops a list of roles.
 
-    An empty list or a stated default is deliberate, while a missing one may be a lost line.
+    An empty list is deliberate, while a missing one may be a lost line.
     """
-    if old.role_ownership == "All" and new.role_ownership is None:
-        yield "spec.roleOwnership: was removed, so roles that others assign will stay; if you mean that, write Assigned"
-
     had_roles = {item.group for item in assignments_of(old)}
     without_lists = {
         group.name: index

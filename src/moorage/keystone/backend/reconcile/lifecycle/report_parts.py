@@ -118,7 +118,7 @@ def accepted_status(state: BackendState, *, in_effect: bool) -> JsonObject:
     if not in_effect and not state.holds_spec:
         return {}
 
-    record = identity_gate.record(state.served)
+    record = identity_gate.with_replaced_conditions(identity_gate.record(state.served), state.served, state.declared)
     stored = state.served.status.accepted
     if stored and state.held_for(*causes.FAULTS) and record.settings == stored.settings:
         return {}  # so that a force-rollout annotation still applies once the fault is fixed

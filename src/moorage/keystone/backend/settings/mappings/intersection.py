@@ -19,7 +19,7 @@ def intersections(old: Sequence[MappingRule], new: Sequence[MappingRule]) -> Ite
     edits = [(rule, [rule] if rule in new else [item for item in added if _may_replace(item, rule)]) for rule in old]
 
     # Another provider may have other names for all values of a claim. That is ruled out once one of them keeps a grant.
-    kept = (expected_values([rule]) & expected_values(replacements) for rule, replacements in edits if _grants(rule))
+    kept = (expected_values([rule]) & expected_values(replacements) for rule, replacements in edits if grants_of(rule))
     known_claims = {claim for values in kept for claim, _ in values}
 
     pairs = [(rule, _narrowed(rule, replacements, known_claims)) for rule, replacements in edits]
@@ -70,11 +70,11 @@ def _admits(rule: MappingRule, entry: MappingRemote, value: str) -> bool:
 
 
 def _may_replace(added: MappingRule, old: MappingRule) -> bool:
-    if not _grants(old):
+    if not grants_of(old):
         return bool(_user(added))
 
-    has_placeholder = any("{" in name for name in _grants(added) | _grants(old))  # it may stand for any name
-    return added.remote == old.remote or has_placeholder or not _grants(added).isdisjoint(_grants(old))
+    has_placeholder = any("{" in name for name in grants_of(added) | grants_of(old))  # it may stand for any name
+    return added.remote == old.remote or has_placeholder or not grants_of(added).isdisjoint(grants_of(old))
 
 
 def _keeps_users(before: MappingRule, after: MappingRule | None, rules: Sequence[MappingRule]) -> bool:
@@ -94,7 +94,7 @@ def _user(rule: MappingRule) -> str:
     return id_source(keystone_rules([rule])[0])
 
 
-def _grants(rule: MappingRule) -> set[str]:
+def grants_of(rule: MappingRule) -> set[str]:
     """Return the names of the groups and projects that a rule gives."""
     names = []
     for item in rule.local:

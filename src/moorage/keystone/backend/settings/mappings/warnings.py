@@ -75,6 +75,13 @@ def _not_passed(spec: Spec, kind: str) -> Iterator[str]:
         yield f"{kind} arrives only if the provider spells the claim in capitals; otherwise write {OIDC}{name.lower()}"
 
 
+def missing_attributes(spec: Spec) -> set[str]:
+    """Return the SAML attributes that the rules read and the sidecar does not forward."""
+    keys = {remote.type for rule in spec.mappings or () for remote in rule.remote}
+    read = {key.removeprefix("HTTP_MELLON_") for key in keys if key.startswith("HTTP_MELLON_")}
+    return read - _forwarded_attributes(spec)
+
+
 def _forwarded_attributes(spec: Spec) -> frozenset[str]:
     forwarded = spec.saml.forwarded if spec.saml else ()
     return _ALWAYS_FORWARDED | {name.upper() for name in forwarded}

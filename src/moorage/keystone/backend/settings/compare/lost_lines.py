@@ -1,0 +1,49 @@
+"""Find the lines whose loss removes a protection, admits more users or renames them.
+
+Such an edit is held back, because a bad merge looks the same. Stating the default instead is consent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from moorage.core.edits import Edit
+from moorage.keystone.backend.settings.federation.native_claims import remote_id_key
+from moorage.keystone.backend.settings.mappings.omissions import Comparison, compare_rules
+from moorage.keystone.backend.settings.mappings.warnings import missing_attributes
+from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
+
+
+def lost_lines(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
+    yield from _lost_ownership(old, new.spec)
+    yield from _lost_attributes(old.spec, new.spec)
+    yield from (omission.edit for omission in compared_rules(old, new).omissions)
+
+
+def compared_rules(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Comparison:
+    accepted = old.status.accepted
+    return compare_rules(
+        old.spec.mappings or (),
+        new.spec.mappings or (),
+        same_for_all=[remote_id_key(old.spec)],
+        replaced=(accepted and accepted.replaced_conditions) or (),
+    )
+
+
+def _lost_ownership(old: KeystoneIdentityBackend, new: Spec) -> Iterator[Edit]:
+    """Yield the loss of `roleOwnership: All`, unless the status shows that it never took effect."""
+    was_pending = old.status.accepted is not None and not old.status.owns_roles
+    if old.spec.role_ownership == "All" and new.role_ownership is None and not was_pending:
+        effect = "roles that others assign are no longer revoked. If you mean that, write roleOwnership: Assigned"
+        yield Edit("spec.roleOwnership", "All", "", effect)
+
+
+def _lost_attributes(old: Spec, new: Spec) -> Iterator[Edit]:
+    """Yield the SAML attributes that the proxy would stop forwarding although a rule still reads them."""
+    if old.saml is None or old.keystone_ref.is_external:
+        return
+
+    forwarded = {name.upper() for name in old.saml.forwarded}
+    if names := ", ".join(sorted(missing_attributes(new) & forwarded)):
+        effect = "the rules that read these attributes stop matching. If you mean that, remove those rules"
+        yield Edit("spec.saml.forwardAttributes", f"forwarding {names}", "", effect)

@@ -1,0 +1,228 @@
+"""An edit that loses a line is held back. One that states a value rolls out, and no removal of access waits."""
+
+import pytest
+from tests.keystone.backend.rollout.test_removals import (
+    ANYONE,
+    MAIL,
+    NO_LEAVER,
+    OTHER,
+    STAFF,
+    SUB,
+    USER,
+    among,
+    backend,
+    held,
+    member,
+    outside,
+    project,
+    rule,
+    team,
+)
+from tests.keystone.backend.snapshots import backend_of
+from tests.keystone.external.federated import ISSUER, saml
+
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.keystone.backend.rollout.identity_gate import gate, record, with_replaced_conditions
+from moorage.keystone.backend.rollout.removals import with_fields
+from moorage.keystone.backend.settings.compare.lost_lines import compared_rules, lost_lines
+from moorage.keystone.types.backend import KIND, Status
+
+GROUPS = {"type": "groups"}
+OPS = [USER, member("ops")]
+CLAIMED = [USER, {"groups": "{1}", "domain": {"name": "acme"}}]
+UNNAMED = {"user": {"id": "{0}"}}
+WITH_MAIL = {"user": USER["user"] | {"email": "{1}"}}
+REGEX = {"regex": True}
+
+
+def ops(*conditions):
+    return rule(OPS, SUB, *conditions)
+
+
+def claimed(**lists):
+    return rule(CLAIMED, SUB, GROUPS | lists)
+
+
+LOST = {
+    # The accepted rule, the declared one, and the field that is held.
+    "an entry with anyOneOf": (ops(among("a")), ops(), "remote"),
+    "an entry with notAnyOf": (ops(outside("a")), ops(), "remote"),
+    "the line anyOneOf": (ops(among("a")), ops(GROUPS), "remote"),
+    "the line notAnyOf": (ops(outside("a")), ops(GROUPS), "remote"),
+    "a whitelist": (claimed(whitelist=["a"]), claimed(), "remote"),
+    "a blacklist": (claimed(blacklist=["a"]), claimed(), "remote"),
+    "a required claim": (ops(GROUPS), ops(), "remote"),
+    "a claim that a placeholder still needs": (rule(WITH_MAIL, SUB, MAIL), rule(WITH_MAIL, SUB), "remote"),
+    "the first of two teams": (ops(among("a"), among("b")), ops(among("b")), "remote"),
+    "regex of an exclusion": (ops(outside("a", **REGEX)), ops(outside("a")), "remote"),
+    "regex of a blacklist": (claimed(blacklist=["^a"], **REGEX), claimed(blacklist=["^a"]), "remote"),
+    "regex of patterns that admit": (ops(among("^a$", **REGEX)), ops(among("^a$")), "remote"),
+    "an excluded value": (ops(outside("a", "b")), ops(outside("a")), "remote"),
+    "a blacklisted value": (claimed(blacklist=["a", "b"]), claimed(blacklist=["b"]), "remote"),
+    "the type of the next entry": (ops(MAIL, outside("a")), ops(outside("a", claim="mail")), "remote"),
+    "the condition of an account": (rule(USER, SUB, among("a")), ANYONE, "remote"),
+    "the name": (ANYONE, rule(UNNAMED, SUB), "local.user.name"),
+    "the user": (ops(), rule(member("ops"), SUB), "local.user"),
+}
+
+
+@pytest.mark.parametrize(("before", "after", "field"), LOST.values(), ids=LOST)
+def test_lost_line_keeps_the_rule_until_forced(before, after, field):
+    accepted = backend([STAFF, before])
+    declared = held(accepted, backend([STAFF, after]))
+
+    gated = gate(declared)
+
+    assert (gated.held.cause, gated.held.fields) == ("UnsafeEdit", (f"spec.mappings[1].{field}",))
+    assert gated.backend.spec == accepted.spec
+
+    metadata = declared.metadata.model_copy(update={"annotations": {FORCE_ROLLOUT: gated.held.revision}})
+    assert gate(declared.model_copy(update={"metadata": metadata})).backend.spec == declared.spec
+
+
+@pytest.mark.parametrize("case", LOST)
+def test_lost_line_is_put_back(case):
+    before, after, _ = LOST[case]
+    restored = compared_rules(backend([before]), backend([after])).restored
+
+    assert restored[0].remote == backend([before]).spec.mappings[0].remote
+    assert [local.user for local in restored[0].local if local.user] == [
+        local.user for local in backend([before]).spec.mappings[0].local if local.user
+    ]
+
+
+STATED = {
+    "another value": ([ops(among("a"))], [ops(among("b"))]),
+    "one more value": ([ops(among("a"))], [ops(among("a", "b"))]),
+    "one value less": ([ops(among("a", "b"))], [ops(among("a"))]),
+    "another claim": ([ops(among("a"))], [ops(among("a", claim="roles"))]),
+    "another exclusion": ([ops(outside("a"))], [ops(outside("b"))]),
+    "an exclusion that becomes a list": ([ops(outside("a"))], [ops(among("b"))]),
+    "a value that moves": ([ops(among("a"), outside("b", "c"))], [ops(among("a", "b"), outside("c"))]),
+    "a pattern for everyone": ([ops(among("a"))], [ops(among("^.*$", **REGEX))]),
+    "an exclusion of nobody": ([ops(outside("a"))], [ops(outside(""))]),
+    "an empty whitelist": ([claimed(whitelist=["a"])], [claimed(whitelist=[])]),
+    "an empty blacklist": ([claimed(blacklist=["a"])], [claimed(blacklist=[])]),
+    "a whitelist for a blacklist": ([claimed(blacklist=["a"])], [claimed(whitelist=["b"])]),
+    "regex: false": ([ops(outside("^a", **REGEX))], [ops(outside("^a", regex=False))]),
+    "plain names without regex": ([ops(among("a", **REGEX))], [ops(among("a"))]),
+    "a claim with its placeholder": ([rule(WITH_MAIL, SUB, MAIL)], [ANYONE]),
+    "a claim that a condition requires": ([ops(GROUPS, among("a"))], [ops(among("a"))]),
+    "the issuer, which Keystone checks": ([ops(among(ISSUER, claim="OIDC-iss"))], [ops()]),
+    "a deleted rule": ([ANYONE, STAFF], [ANYONE]),
+    "a deleted rule with the user": ([ops(among("a")), STAFF], [STAFF]),
+    "a new rule": ([ops(among("a"))], [ops(among("a")), ANYONE]),
+    "a rule for another group": ([ANYONE, STAFF], [ANYONE, rule(member("all"), SUB)]),
+    "a rule that is split": ([ops(among("a"))], [ANYONE, team("ops", "a")]),
+    "a rule that another one covers": ([ops(), ops(MAIL, among("a"))], [ops(), ops(MAIL)]),
+    "another name": ([ANYONE], [rule({"user": {"id": "{0}", "name": "x-{0}"}}, SUB)]),
+}
+
+
+@pytest.mark.parametrize(("before", "after"), STATED.values(), ids=STATED)
+def test_stated_edit_rolls_out(before, after):
+    assert gate(held(backend(before), backend(after))).held is None
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ([ops(among("a"))], [ops(NO_LEAVER)]),
+        ([ops(among("a"), outside("b"))], [ops(among("a", "c"))]),
+        ([team("g", "a"), rule(member("g"), SUB, among("b"))], [team("g", "a", "c"), rule(member("g"), SUB)]),
+        ([rule(project("web"), SUB, among("a"))], [rule(project("web", "admin"), SUB)]),
+        ([claimed(whitelist=["a"])], [rule([*CLAIMED, member("all")], SUB, GROUPS)]),
+        ([ops(among("a"))], [ANYONE]),
+    ],
+    ids=["a new exclusion", "a new value", "another rule of the group", "another role", "another group", "no group"],
+)
+def test_stated_value_does_not_excuse_a_lost_line(before, after):
+    assert gate(held(backend(before), backend(after))).held
+
+
+REMOVALS = {
+    "a value": ([team("g", "a", "b")], [team("g", "a")]),
+    "a rule": ([STAFF], []),
+    "a whitelisted value": ([claimed(whitelist=["a", "b"])], [claimed(whitelist=["a"])]),
+    "a blacklisted value": ([claimed(blacklist=["a"])], [claimed(blacklist=["a", "b"])]),
+    "a first whitelist": ([claimed()], [claimed(whitelist=["a"])]),
+    "an exclusion by a new claim": ([STAFF], [rule(member("staff"), among("staff"), outside("x", claim="mail"))]),
+}
+
+
+@pytest.mark.parametrize(("before", "after"), REMOVALS.values(), ids=REMOVALS)
+def test_removal_does_not_wait_for_a_lost_line(before, after):
+    declared = backend([ops(), *after])
+    gated = gate(held(backend([ops(among("a")), *before]), declared))
+
+    assert gated.backend.spec == backend([ops(among("a")), *after]).spec
+    assert gate(held(gated.backend, declared)).held == gated.held
+
+
+@pytest.mark.parametrize(("before", "after"), REMOVALS.values(), ids=REMOVALS)
+def test_addition_waits_for_a_lost_line(before, after):
+    accepted = backend([ops(among("a")), *after])
+
+    assert gate(held(accepted, backend([ops(), *before]))).backend.spec == accepted.spec
+
+
+def test_removal_in_the_same_rule_does_not_wait():
+    gated = gate(held(backend([ops(among("a"))]), backend([ops(NO_LEAVER)])))
+
+    assert gated.backend.spec == backend([ops(among("a"), NO_LEAVER)]).spec
+
+
+@pytest.mark.parametrize("settings", [{"issuer": OTHER}, {"scopes": ["openid", "mail"]}])
+def test_new_claim_waits_for_the_settings_that_supply_it(settings):
+    accepted = backend([ops(among("a"))])
+    declared = backend([ops(outside("x", claim="mail"))], **settings)
+
+    assert gate(held(accepted, declared)).backend.spec == accepted.spec
+
+
+def test_condition_that_stayed_during_a_hold_is_no_lost_line():
+    rules = [ops(outside("b"), among("c"))]
+    declared = held(backend([ops(outside("a"), among("c"))]), backend(rules, protocolID="renamed"))
+    served = gate(declared).backend
+    status = Status(accepted=with_replaced_conditions(record(served), served, declared))
+    assert len(served.spec.mappings[0].remote) == 4
+
+    assert gate(backend(rules).model_copy(update={"status": status})).held is None
+    assert gate(backend([ops(outside("b"))]).model_copy(update={"status": status})).held
+
+
+def test_lost_line_is_never_recorded_as_replaced():
+    declared = held(backend([ops(among("a"))]), backend([ops()]))
+    served = gate(declared).backend
+
+    assert with_replaced_conditions(record(served), served, declared).replaced_conditions is None
+
+
+@pytest.mark.parametrize("type_", [{}, {"type": "OIDC"}], ids=["LDAP", "OIDC"])
+@pytest.mark.parametrize(
+    ("value", "is_in_effect", "is_held"), [(None, True, True), ("Assigned", True, False), (None, False, False)]
+)
+def test_role_ownership(type_, value, is_in_effect, is_held):
+    accepted = with_fields(KIND.parse(backend_of(type_)), role_ownership="All")
+    status = Status(accepted=record(accepted), owns_roles=is_in_effect)
+
+    gated = gate(with_fields(accepted, role_ownership=value).model_copy(update={"status": status}))
+
+    assert (bool(gated.held), gated.backend.spec.role_ownership) == (is_held, "All" if is_held else value)
+
+
+def test_another_entity_id_is_held():
+    accepted, declared = (KIND.parse(saml(idpEntityID=name)) for name in ("urn:one", "urn:other"))
+
+    assert gate(held(accepted, declared)).held.fields == ("spec.saml.idpEntityID",)
+
+
+@pytest.mark.parametrize(("claim", "paths"), [("MAIL", ["spec.saml.forwardAttributes"]), ("UID", []), ("TYPO", [])])
+def test_attribute_that_a_rule_reads_stays_forwarded(claim, paths):
+    def forwarding(*names):
+        manifest = backend_of({"type": "SAML"})
+        manifest["spec"]["saml"]["forwardAttributes"] = names
+        manifest["spec"]["mappings"] = [rule(USER, {"type": f"HTTP_MELLON_{claim}"})]
+        return KIND.parse(manifest)
+
+    assert [edit.path for edit in lost_lines(forwarding("uid", "mail"), forwarding("uid"))] == paths
