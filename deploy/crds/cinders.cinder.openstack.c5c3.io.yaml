@@ -160,8 +160,8 @@ spec:
                         - require
                         - verify-ca
                         - verify-full
-                        description: '`require` (the default) encrypts, `verify-ca` also checks the certificate, `verify-full`
-                          its name too.'
+                        description: '`require` encrypts, `verify-ca` also checks the certificate, and `verify-full` its name
+                          too. Default: `verify-full` with a CA, and `require` without one.'
                       caBundleSecretRef:
                         type: object
                         description: Secret with `ca.crt`, or the given key; required to verify.

@@ -15,7 +15,6 @@ spec:
     secretRef:
       name: keystone-db
     tls:
-      mode: verify-full
       caBundleSecretRef:
         name: servers-ca
   cache:

@@ -14,7 +14,6 @@ spec:
     secretRef:
       name: cinder-db
     tls:
-      mode: verify-full
       caBundleSecretRef:
         name: servers-ca
   messaging:

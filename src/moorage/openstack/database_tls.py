@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+from typing import Final
+from urllib.parse import parse_qsl
+
 from moorage.core.meta import JsonObject
 
 from .profile import ServiceInstance
 from .types import Database
+
+STRICTNESS: Final = {"disabled": 0, "prefer": 0, "require": 1, "verify-ca": 2, "verify-full": 3}
+"""Ranks the modes by what they guarantee."""
 
 
 def tls_directory(instance: ServiceInstance) -> str:
@@ -37,7 +43,7 @@ def tls_parameters(instance: ServiceInstance) -> dict[str, str]:
     tls = instance.database.active_tls
     if tls is None:
         return {}
-    mode: str = tls.mode or "require"
+    mode = tls.effective_mode
     paths = {name: f"{tls_directory(instance)}/{name}" for name in tls_files(instance.database)}
     if not mode.startswith("verify-"):
         paths.pop("ca.crt", None)  # both drivers verify as soon as they are given a CA
@@ -50,3 +56,15 @@ def tls_parameters(instance: ServiceInstance) -> dict[str, str]:
         optional = mode == "prefer" and not paths
         parameters = {} if optional else {"ssl_check_hostname": str(mode == "verify-full").lower()}
     return {**parameters, **{names[file]: path for file, path in paths.items()}}
+
+
+def mode_of(url: str) -> str:
+    """Return the TLS mode that a connection URL asks for. This is the inverse of `tls_parameters`."""
+    parameters = dict(parse_qsl(url.partition("?")[2]))
+    if "sslmode" in parameters:
+        return parameters["sslmode"]
+    if "ssl_check_hostname" not in parameters:
+        return "disabled"
+    if "ssl_ca" not in parameters:
+        return "require"
+    return "verify-full" if parameters["ssl_check_hostname"] == "true" else "verify-ca"

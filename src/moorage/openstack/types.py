@@ -82,7 +82,8 @@ class DatabaseTLS(Model):
 
     mode: Literal["disabled", "prefer", "require", "verify-ca", "verify-full"] | None = field(
         None,
-        doc="`require` (the default) encrypts, `verify-ca` also checks the certificate, `verify-full` its name too.",
+        doc="`require` encrypts, `verify-ca` also checks the certificate, and `verify-full` its name too."
+        " Default: `verify-full` with a CA, and `require` without one.",
     )
     ca_bundle_secret_ref: CABundleRef | None = field(
         None, doc="Secret with `ca.crt`, or the given key; required to verify."
@@ -91,6 +92,10 @@ class DatabaseTLS(Model):
         None,
         doc="Secret with `tls.crt` and `tls.key`. With clusterRef, cert-manager issues one named `<name>-db-client`.",
     )
+
+    @property
+    def effective_mode(self) -> str:
+        return self.mode or ("verify-full" if self.ca_bundle_secret_ref else "require")
 
 
 _MODES = "[has(self.clusterRef), has(self.host), has(self.embedded)].filter(x, x).size() == 1"

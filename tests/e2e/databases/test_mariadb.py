@@ -240,7 +240,7 @@ async def test_mutual_tls_is_switched_on_without_a_failed_login(env, database, t
 
     since = await env.revision()
     async with continuous_logins(login_clients(env)) as logins:
-        await set_tls({"mode": "verify-full", **refs})
+        await set_tls(refs)
         await env.until(KEYSTONE, "keystone", holds("DatabaseTLSReady", "False", "MissingCertificateRefs"))
         metadata = {"name": "db-tls", "namespace": env.namespace}
         await env.client.apply(resources.SECRETS, {"metadata": metadata, "stringData": files})

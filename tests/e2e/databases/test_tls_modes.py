@@ -36,6 +36,8 @@ def servers(tmp_path_factory):
         ("encrypted", "verify-full", "localhost", True, "mismatch"),
         ("encrypted", "verify-ca", "localhost", True, None),
         ("encrypted", "verify-ca", "127.0.0.1", False, "CERTIFICATE_VERIFY_FAILED"),
+        ("encrypted", None, "127.0.0.1", True, None),
+        ("encrypted", None, "127.0.0.1", False, "CERTIFICATE_VERIFY_FAILED"),
         ("encrypted", "require", "127.0.0.1", False, None),
         ("plain", "require", "127.0.0.1", False, "SSL"),
         ("plain", "prefer", "127.0.0.1", False, None),

@@ -13,8 +13,10 @@ from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.types.service import KIND
+from moorage.openstack.database_tls import mode_of
 from moorage.openstack.jobs import INPUT_HASH
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
+from moorage.openstack.trial.results import Outcome, Results
 
 pytestmark = pytest.mark.slow
 
@@ -263,3 +265,58 @@ async def test_other_edits_do_not_pause_the_cache(env):
     await edit(env, extraConfig={"token": {"expiration": "600"}})
 
     assert PAUSE not in await names(env, CONFIG_MAP)
+
+
+async def running_mode(env):
+    secret = await env.client.get(SECRET, Key(env.namespace, "keystone-db-connection"))
+    return mode_of(secret_data(secret)["connection"].decode())
+
+
+async def serve_unverified(env):
+    """Leave the pods on a connection that ignores the CA, under a manifest without a mode."""
+    await edit(env, database={"tls": {"mode": "require"}})
+    await finish_trial(env, failed=False)
+    await edit(env, database={"tls": {"mode": None}})
+
+
+async def test_ca_without_a_mode_is_verified_once_that_passes(env):
+    await serve_unverified(env)
+    assert await running_mode(env) == "require"
+
+    assert await finish_trial(env, failed=False) is None
+    assert await running_mode(env) == "verify-full"
+
+
+@pytest.mark.parametrize("served", [Outcome.PASSED, Outcome.UNREACHABLE])
+async def test_stricter_default_that_fails_is_held_with_the_line_to_write(env, served):
+    await serve_unverified(env)
+
+    job = await find_job(env.client, Key(env.namespace, TRIALS[0]))
+    await finish_job(env.client, job, Results(Outcome.FAILED, served).exit_code)
+    await env.drive()
+
+    held = held_change_of(await env.keystone())
+    assert (held.fields, await running_mode(env)) == (("spec.database.tls.mode",), "require")
+    assert "spec.database.tls.mode: require" in held.message
+
+    await edit(env, database={"tls": {"mode": "require"}})
+    assert (await env.conditions())["Ready"][0] == "True"
+
+
+@pytest.mark.parametrize(
+    ("lost", "default"), [(None, "disabled"), ({"mode": None, "caBundleSecretRef": None}, "require")]
+)
+@pytest.mark.parametrize("consent", ["state", "force"])
+async def test_lost_tls_lines_are_held(env, lost, default, consent):
+    await edit(env, database={"tls": lost})
+
+    held = held_change_of(await env.keystone())
+    assert (held.cause, await running_mode(env)) == ("UnsafeEdit", "verify-ca")
+    assert TRIALS[0] not in await names(env, JOB)
+
+    if consent == "force":
+        await force(env, held.revision)
+    else:
+        await edit(env, database={"tls": {"mode": default}})
+        await finish_trial(env, failed=False)
+    assert await running_mode(env) == default

@@ -11,7 +11,7 @@ from moorage.core.meta import JsonObject, annotations_of, controlled_by
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes
 from moorage.openstack.database import CONNECTION_SECRET, database_identity, resolve_connection
-from moorage.openstack.database_tls import tls_files
+from moorage.openstack.database_tls import STRICTNESS, mode_of, tls_files
 from moorage.openstack.external.kinds import USER
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.profile import ServiceInstance
@@ -20,7 +20,7 @@ from moorage.openstack.types import CABundleRef, Database, Deployment, SecretRef
 from moorage.runtime.drift import APPLIED
 
 from .connection import Connection, Unusable
-from .decide import Live, Trial, served_connection, served_suffix
+from .decide import Live, Omission, Trial, served_connection, served_suffix
 from .job import TrialCommand, script
 
 NAME: Final = "database"
@@ -59,7 +59,24 @@ def database_trial(
     is_new_account = account is not None and served is not None and served.user != account.name.encode()
     if cluster_problem and (is_new_account or _is_elsewhere(instance, served)):
         declared = Unusable("spec.database.clusterRef", "ClusterNotReady", cluster_problem)
-    return Trial(instance, NAME, declared, served, TrialCommand(script("try_database.py"), pods), annotations)
+
+    command = TrialCommand(script("try_database.py"), pods)
+    return Trial(instance, NAME, declared, served, command, annotations, _omitted_mode(instance.database, served))
+
+
+def _omitted_mode(database: Database, served: Connection | None) -> Omission | None:
+    """Compare the default TLS mode with the one in use, if the manifest states none."""
+    tls = database.tls
+    if served is None or (tls is not None and tls.mode is not None):
+        return None
+
+    running = mode_of(url_of(served).reveal())
+    default = tls.effective_mode if tls else "disabled"
+    is_weaker = STRICTNESS[default] < STRICTNESS[running]
+    is_stricter = STRICTNESS[default] > STRICTNESS[running] > 0  # turning TLS on is an ordinary edit
+    if not (is_weaker or is_stricter):
+        return None
+    return Omission("spec.database.tls.mode", running, default, is_weaker)
 
 
 def static_account(

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 from moorage.core.backoff import lockout_delay
 from moorage.core.digest import json_digest
@@ -53,6 +53,19 @@ class Progress:
     accepts: bool = False
 
 
+class Omission(NamedTuple):
+    """A protection that the manifest does not state, and whose default differs from the value in use.
+
+    A weaker default may be a lost line, so it is held without a test. A stricter one must pass its test, even during
+    an outage, because nobody asked for it.
+    """
+
+    field: str
+    running: str
+    default: str
+    is_weaker: bool
+
+
 def served_suffix(name: str) -> str:
     return f"served-{name}"
 
@@ -81,6 +94,7 @@ class Trial:
     served: Connection | None
     command: TrialCommand = field(repr=False)
     annotations: Mapping[str, str] = field(repr=False)
+    omission: Omission | None = None
 
     @property
     def is_pending(self) -> bool:
@@ -131,11 +145,19 @@ class Trial:
             return Progress(self._remove(SECRET, live), self._testing)
         revision = f"{self.name}-{json_digest([secret['metadata'].get('uid')])[:8]}"
 
+        if is_forced(self.annotations, revision):
+            return Progress(self._record(new, live), self._testing, accepts=True)
+        if self.omission and self.omission.is_weaker:
+            held = self._lost_line(self.omission, revision)
+            return Progress(self._remove(JOB, live), Waiting(CHANGE_HELD_BACK, held.message, after=jobs.MAX_POLL), held)
+
         rejection = secret_bytes(secret, _REJECTION).decode(errors="replace")
         job = self._job(roles, revision)
         has_new_credential = new.credential != served.credential
-        step = run.advance(job, now, was_rejected=bool(rejection), has_new_credential=has_new_credential)
-        if step.decision is Decision.ROLL_OUT or is_forced(self.annotations, revision):
+        step = run.advance(
+            job, now, was_rejected=bool(rejection), has_new_credential=has_new_credential, must_pass=bool(self.omission)
+        )
+        if step.decision is Decision.ROLL_OUT:
             return Progress(self._record(new, live), self._testing, accepts=True)
 
         writes: tuple[Ensure | Create | Remove, ...] = step.writes
@@ -161,11 +183,25 @@ class Trial:
         return trial_job(self.instance, self._suffix, inputs, template)
 
     def _held(self, fields: tuple[str, ...], revision: str, cause: str) -> HeldChange:
+        advice = ""
+        if omission := self.omission:
+            fields = tuple(sorted({*fields, omission.field}))
+            advice = (
+                f" The default is {omission.default}. To go without it, write {omission.field}: {omission.running}."
+            )
+
         message = (
-            f"{self._keeps}, because the new ones ({', '.join(fields)}) failed their test: {cause}."
+            f"{self._keeps}, because the new ones ({', '.join(fields)}) failed their test: {cause}.{advice}"
             f" The test is repeated, and `moorage reconcile` runs it at once"
         )
         return HeldChange("TrialFailed", revision, message, fields)
+
+    def _lost_line(self, omission: Omission, revision: str) -> HeldChange:
+        message = (
+            f"{self._keeps}, because omitted lines would weaken the connection from {omission.running} to"
+            f" {omission.default}. Restore them. If you want that, write {omission.field}: {omission.default}"
+        )
+        return HeldChange("UnsafeEdit", revision, message, (omission.field,))
 
     def _stage(self, files: Mapping[str, bytes]) -> Ensure:
         return Ensure(SECRET, files_secret(self.instance, self._suffix, files))

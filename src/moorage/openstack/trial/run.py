@@ -54,8 +54,15 @@ class Run:
         return jobs.failed_since(self.job)
 
     def advance(
-        self, desired: JsonObject, now: datetime, *, was_rejected: bool, has_new_credential: bool = False
+        self,
+        desired: JsonObject,
+        now: datetime,
+        *,
+        was_rejected: bool,
+        has_new_credential: bool = False,
+        must_pass: bool = False,
     ) -> Step:
+        """Take the next step. With `must_pass`, settings that fail are held even if the served ones fail too."""
         job = self.job
         step = jobs.next_step(desired, job, _NO_REASONS, now, self.failure)
         if step is None:
@@ -73,7 +80,7 @@ class Run:
             # A failure that was observed before this Job started belongs to its predecessor.
             return Step(Decision.WAIT, writes, cause if job.get("status") and not writes else "")
 
-        decision = _decide(results, was_rejected=was_rejected, has_new_credential=has_new_credential)
+        decision = _decide(results, was_rejected=was_rejected or must_pass, has_new_credential=has_new_credential)
         if decision is Decision.ROLL_OUT:
             return Step(decision)
         if was_rejected:
