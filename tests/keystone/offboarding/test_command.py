@@ -191,6 +191,18 @@ def test_only_the_users_own_access_is_deleted(fake, offboard):
     assert fake.objects == untouched
 
 
+def test_disabled_directory_user_leaves_nothing_to_inherit(fake, offboard):
+    ann = fake.add_user("ann", "directory", enabled=False)
+    fake.add_access(ann)
+    fake.add_grant(ann, "client", "heat")
+
+    result = offboard("ann", "--yes")
+
+    assert {state for kind, state in states(result) if kind != "group-role"} == {"gone"}
+    assert [path for path, item in fake.objects.items() if ann in f"{path} {item}"] == [f"/users/{ann}"]
+    assert any("role add" in command for command in result["undo"])
+
+
 def test_stacks_and_workloads_are_named(fake, variables, offboard):
     user = fake.add_user("ann")
     fake.add_trust(user, "heat")

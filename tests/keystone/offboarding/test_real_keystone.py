@@ -195,14 +195,22 @@ def test_federated_name_is_found_once_and_refused_if_shared(site):
 
 
 @pytest.mark.acceptance
-def test_user_disabled_in_directory_keeps_credentials_despite_the_cache(site):
-    logins = Logins(site.directory_user())
-    site.disable_in_directory(logins.user)
-    assert "application credential" in logins.working()
+def test_next_owner_of_a_disabled_users_name_inherits_nothing(site):
+    user = site.directory_user()
+    logins = Logins(user)
+    site.disable_in_directory(user)
+    assert "application credential" in logins.working()  # Keystone has cached the user
 
-    result = site.offboard(logins.user.name, "--domain", "corp", "--yes")
-    assert {kind for kind, state in states(result) if state != "suspended"} == {"oauth1-token"}
+    result = site.offboard(user.name, "--domain", "corp", "--yes")
+    assert {kind for kind, state in states(result) if state != "gone"} == {"group-role"}
+
+    with site.directory.connection() as ldap:
+        ldap.delete(dn(user.name))
+        ldap.add(dn(user.name), "inetOrgPerson", {"sn": "x", "cn": "x", "userPassword": "another"})
+    site.cloud.server.reload()  # empties the cache
+
     assert logins.working() <= {"token"}
+    assert site.cloud.call("GET", f"/role_assignments?user.id={user.id}")["role_assignments"] == []
 
 
 @pytest.mark.acceptance

@@ -33,8 +33,8 @@ def command(
     """List and revoke all access of one user of any Keystone.
 
     USER is a name or an ID. The command lists roles, credentials, trusts and grants, and the stacks and workloads that
-    depend on them. After confirmation it disables the user, deletes only what would still work, and checks the result.
-    It exits with status 1 if anything could not be read or revoked. It needs an administrator, and no cluster.
+    depend on them. After confirmation it disables the user, and checks the result. It deletes the access that would
+    still work, or that a later directory user of the same name would inherit. It exits with status 1 if anything could not be read or revoked. It needs an administrator, and no cluster.
 
     Example:  moorage keystone offboard alice --domain corp --dry-run
     """

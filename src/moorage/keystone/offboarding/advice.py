@@ -26,6 +26,9 @@ def remainders(before: Account, after: Account, has_delegation: bool) -> Iterato
     if after.source is Source.DIRECTORY and after.enabled:
         until = "you disable or delete the account in the directory. Then run this command again, with the user's ID"
         yield Remainder("directory-account", "the password login, and the roles of directory groups", until)
+    elif after.source is Source.DIRECTORY:
+        what = "memberships of directory groups, which a new entry of the same name could inherit"
+        yield Remainder("directory-groups", what, "you remove the user from those groups")
 
     expiry = "they expire ([token] expiration, 1 hour by default)"
     if after.source is Source.DIRECTORY:

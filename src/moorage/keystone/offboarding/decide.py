@@ -1,4 +1,4 @@
-"""Decide how each kind of access is revoked. Nothing is deleted if disabling the account stops it."""
+"""Decide how each kind of access is revoked. It is only suspended if nobody else can get the account's ID."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ def action_for(account: Account, access: Access) -> Action:
     if access.kind in _OUTLIVE_DISABLING:
         return Action.DELETE
 
-    # A new directory entry with the same ID would inherit whatever is left.
-    if account.source is Source.MISSING:
-        return Action.DELETE
-
     # Keystone cannot write to a directory.
-    if account.source is Source.DIRECTORY and account.enabled:
-        return Action.MANUAL if access.kind is Kind.GROUP_ROLE else Action.DELETE
+    if account.source is Source.DIRECTORY and access.kind is Kind.GROUP_ROLE:
+        return Action.MANUAL if account.enabled else Action.SUSPEND
+
+    # A new directory entry with the same ID would inherit whatever is left, and a disabled entry is usually deleted later.
+    if account.source in (Source.DIRECTORY, Source.MISSING):
+        return Action.DELETE
 
     return Action.SUSPEND
 

@@ -135,7 +135,7 @@ def _account_plan(account: Account) -> str:
     if not account.can_log_in:
         return f"{subject} is already disabled."
     if account.source is Source.DIRECTORY:
-        return f"{subject} can only be disabled in the directory. Do that first to suspend access without deleting it."
+        return f"{subject} can only be disabled in the directory. Do that too, or their password keeps working."
     if account.source is Source.FEDERATED:
         return f"{subject} will be disabled, and a multi-factor rule will block their single sign-on."
     return f"{subject} will be disabled."
