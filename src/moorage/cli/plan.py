@@ -69,7 +69,7 @@ def command(
     administrator, writes nothing, and uses a cluster only with --kubeconfig or --context.
 
     Exits with status 0 if nothing would change, 4 if something would, 1 if a backend would be held back or blocked,
-    and 3 if Keystone could not be read.
+    and 3 if Keystone or the files in use could not be read.
 
     Example:  moorage plan cloud --os-cloud production
     """
@@ -131,4 +131,4 @@ def _exit_status(report: PlanReport) -> int:
         return 1
     if report.changes:
         return 4
-    return 3 if report.deployed_by and report.has_unchecked_files else 0
+    return 3 if report.may_hide_changes else 0

@@ -34,8 +34,11 @@ def run(folder, variables, *args):
 
 def report(folder, variables, *args):
     done = run(folder, variables, "-o", "json", "--fail-on", "never", *args)
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
+    assert done.stdout, done.stderr
+
+    result = json.loads(done.stdout)
+    assert done.returncode in ((0,) if result["complete"] else (2, 3)), done.stderr
+    return result
 
 
 def findings(result):

@@ -168,3 +168,19 @@ def test_domain_files_are_checked_on_request(run, tmp_path):
     assert found["ldap-without-tls"] == "file domains/keystone.corp.conf"
     assert not found.keys() & {"ldap-reference-unresolved", "ldap-password-in-value"}
     assert PASSWORD not in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("response", "status"), [(403, 2), (500, 3)])
+def test_unread_part_fails_the_audit(fake, run, response, status):
+    assert run().returncode == 0
+
+    fake.intercept = lambda request: error(response) if request.endswith("/mappings") else None
+    assert run().returncode == status
+
+
+def test_truncated_list_fails_the_audit(fake, run):
+    for name in ("a", "b"):
+        fake.add_provider(name, rule("OIDC-sub", groups="{0}", domain={"name": "b"}))
+    fake.truncated = {MAPPINGS}
+
+    assert run("--fail-on", "never").returncode == 3

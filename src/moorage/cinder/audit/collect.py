@@ -11,10 +11,10 @@ from functools import cached_property
 from typing import Final
 from urllib.parse import quote
 
-from moorage.core.errors import InputError, MoorageError, TransportError
+from moorage.core.errors import MoorageError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import RemoteError
-from moorage.openstack.audit.findings import Gap
+from moorage.openstack.audit.findings import Gap, failure_of
 
 from .api import VolumeApi
 from .snapshot import STARTED_AT, VOLUME_BINARY, Pool, Service, Snapshot, Usage, VolumeType
@@ -107,13 +107,7 @@ class Collector:
             raise
 
     def failure(self) -> MoorageError | None:
-        """The error that ends a command which found nothing, but could not look everywhere."""
-        if parts := [gap.object for gap in self.snapshot.gaps if gap.id == "forbidden"]:
-            why = f"may not read the {', '.join(parts)}, so these were not checked"
-            return InputError("credentials", why, "Use an account with the admin role on a project")
-
-        failed = next((gap for gap in self.snapshot.gaps if gap.id == "failed"), None)
-        return failed and TransportError(failed.object, f"not checked: {failed.reason}")
+        return failure_of(self.snapshot.gaps, "Use an account with the admin role on a project")
 
     def _require_admin(self, hidden: str) -> None:
         """Raise RemoteError unless the user is an administrator.

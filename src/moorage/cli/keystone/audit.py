@@ -102,7 +102,7 @@ def command(
     from moorage.keystone.audit.checks import find_faults, find_verdicts
     from moorage.keystone.audit.checks.advisories import check_version
     from moorage.keystone.audit.collect import collect
-    from moorage.openstack.audit.findings import Gap
+    from moorage.openstack.audit.findings import Gap, failure_of
     from moorage.openstack.audit.report import AuditReport
     from moorage.openstack.clouds import open_cloud
 
@@ -137,7 +137,10 @@ def command(
         _write_manifests(api, snapshot, Key(namespace, keystone), deployment, Path(out), deployed_by)
     if failure:
         raise failure
-    raise click.exceptions.Exit(int(report.reaches(fail_on)))
+    if report.reaches(fail_on):
+        raise click.exceptions.Exit(1)
+    if incomplete := failure_of(report.gaps, "Log in with the password of a system reader, in system scope"):
+        raise incomplete
 
 
 def _check_headers(api: Api, snapshot: Snapshot, progress: Callable[[str], None]) -> MoorageError | None:

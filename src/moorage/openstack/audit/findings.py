@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from moorage.core.errors import InputError, MoorageError, TransportError
+from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 
 SEVERITIES: Final = ("dangerous", "broken", "verify", "stale")
@@ -117,6 +119,19 @@ class Gap(NamedTuple):
     id: str
     object: str
     reason: str
+
+
+_UNREAD: Final = ("failed", "truncated", "limit", "not-checked")
+
+
+def failure_of(gaps: Sequence[Gap], access_advice: str) -> MoorageError | None:
+    """Return the error that ends a command which found nothing, but could not look everywhere."""
+    if parts := [gap.object for gap in gaps if gap.id == "forbidden"]:
+        why = f"may not read the {join_limited(parts, 5)}, so these were not checked"
+        return InputError("credentials", why, access_advice)
+
+    unread = next((gap for gap in gaps if gap.id in _UNREAD), None)
+    return unread and TransportError(unread.object, f"not checked: {unread.reason}")
 
 
 class Result(StrEnum):
