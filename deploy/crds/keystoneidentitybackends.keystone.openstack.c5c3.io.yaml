@@ -1486,10 +1486,13 @@ spec:
                               projectID:
                                 type: string
                                 description: Id of the project.
+                              adopted:
+                                type: boolean
+                                description: Whether the assignment existed before it was declared.
                             required:
                             - role
                             - roleID
-                          description: Role assignments that this backend made, and revokes when they are removed.
+                          description: Role assignments that this backend revokes when they are removed.
                           x-kubernetes-list-type: atomic
                           default: []
                         preexisting:
@@ -1510,10 +1513,13 @@ spec:
                               projectID:
                                 type: string
                                 description: Id of the project.
+                              adopted:
+                                type: boolean
+                                description: Whether the assignment existed before it was declared.
                             required:
                             - role
                             - roleID
-                          description: Role assignments that existed before they were declared. Only roleOwnership All revokes
+                          description: Role assignments that were declared but never adopted. Declare them again to adopt
                             them.
                           x-kubernetes-list-type: atomic
                         extraGrants:
@@ -1534,6 +1540,9 @@ spec:
                               projectID:
                                 type: string
                                 description: Id of the project.
+                              adopted:
+                                type: boolean
+                                description: Whether the assignment existed before it was declared.
                               domain:
                                 type: string
                                 description: Name of the domain, if it is not this backend's.
@@ -1569,6 +1578,9 @@ spec:
                               projectID:
                                 type: string
                                 description: Id of the project.
+                              adopted:
+                                type: boolean
+                                description: Whether the assignment existed before it was declared.
                               domain:
                                 type: string
                                 description: Name of the domain, if it is not this backend's.

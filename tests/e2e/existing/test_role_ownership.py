@@ -276,21 +276,18 @@ def test_domain_scoped_token_is_not_clean(site, release):
 
 
 @pytest.mark.acceptance
-def test_retained_role_fails_every_plan(site):
-    hand_made = site.grant("project/p0")
+def test_imported_role_is_revoked_without_owning_all_roles(site):
+    site.grant("project/p0")
     site.import_backends("corp")
     site.declare(roleOwnership=None)
     site.apply()
-
-    site.declare(groups=None)
-    for _ in range(2):
-        assert "RoleRetained" in site.show(f"plan {OPTIONS}", status=1)
-        assert "RoleRetained" in site.apply(status=1)
     assert site.roles(project("p0"))
 
-    site.cloud.admin("DELETE", hand_made)
-    site.show(f"plan {OPTIONS}")
+    site.declare(groups=None)
     site.apply()
+
+    assert not site.roles(project("p0"))
+    site.show(f"plan {OPTIONS}")
 
 
 @pytest.mark.acceptance

@@ -98,7 +98,7 @@ async def test_directory_user_gets_the_role_of_their_group(attached: Cloud) -> N
     assert condition(backend, "DirectoryReachable")[2].startswith("bind works and 3 users")
 
 
-async def test_declared_roles_are_granted_and_only_those_are_revoked(attached: Cloud) -> None:
+async def test_declared_roles_are_granted_or_adopted_and_then_revoked(attached: Cloud) -> None:
     await attached.grant("planetexpress", "ship_crew", "member")
     revision = await attached.revision()
     member = [{"role": "member", "domain": True}]
@@ -116,14 +116,8 @@ async def test_declared_roles_are_granted_and_only_those_are_revoked(attached: C
     assert await has_role("professor")
 
     await declare()
-    await attached.until(BACKEND, example.BACKEND, holds("RolesReady", "False", "RoleRetained"), limit=60)
-    assert (await has_role("professor"), await has_role("fry")) == (False, True)
-
-    for ownership, names in (("All", ["ship_crew"]), ("All", []), (None, [])):
-        await declare(*names)
-        await attached.client.patch(BACKEND, attached.key(example.BACKEND), {"spec": {"roleOwnership": ownership}})
-        await attached.ready(example.BACKEND)
-    assert not await has_role("fry")
+    await attached.ready(example.BACKEND)
+    assert (await has_role("professor"), await has_role("fry")) == (False, False)
 
     await attached.grant("planetexpress", "ship_crew", "member")
     assert await attached.revision() == revision

@@ -5,9 +5,11 @@ from unittest.mock import AsyncMock
 
 import pytest
 from tests.keystone.plan import clouds
+from tests.keystone.roles import as_never_adopted
 from tests.keystone.state.harness import directory
 
 from moorage.apiserver.patch import merge_patch
+from moorage.app.state.file import read_state, write_state
 from moorage.openstack.identity.client import Identity
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Support for InfluxDB")]
@@ -40,6 +42,10 @@ async def test_retained_role(site, backend):
     await site.apply(backend("member"))
     grant = grant_by_hand(site, "auditor")
     await site.apply(backend("member", "auditor"))
+    state = read_state(site.state)
+    for stored in state.backends:
+        stored["status"]["applied"] = as_never_adopted(stored)
+    write_state(site.state, state)
     site.declare(backend("member"))
 
     await assert_reported(site, "RoleRetained")

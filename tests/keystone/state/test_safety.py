@@ -105,7 +105,8 @@ async def test_lost_state_never_leaves_a_role_silently(site, adopted):
 
     output = await site.apply(merge_patch(adopted("reader"), reclaim))
     assert re.findall(r"role (\w+) of group staff .* openstack role remove", output) == ["member"]
-    assert "RoleRetained" in await site.apply(adopted(), status=1)
+    await site.apply(adopted())
+    assert site.cloud.federated.granted() == {("staff", "member", "")}
 
     lost.replace(site.state)
     with pytest.raises(RefusedError, match="no record"):
@@ -179,7 +180,7 @@ async def test_next_run_finishes_a_killed_one(tmp_path, before, after, command):
                 await site.change(command, "--yes")
 
             results.append(snapshot(site))
-            assert "preexisting" not in site.state.read_text()  # so each role can still be revoked
+            assert '"adopted"' not in site.state.read_text()  # so each role ends with the backend
             if not fence.killed.is_set():
                 break
 

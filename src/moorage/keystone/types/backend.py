@@ -305,6 +305,7 @@ class AppliedGrant(Model):
     role_id: str = field(alias="roleID", doc="Id of the role.")
     project: str | None = field(None, doc="Name of the project.")
     project_id: str | None = field(None, alias="projectID", doc="Id of the project.")
+    adopted: bool | None = field(None, doc="Whether the assignment existed before it was declared.")
 
 
 class ExtraGrant(AppliedGrant):
@@ -322,11 +323,11 @@ class AppliedGroup(Model):
     name: str = field(doc="Name of the group in this backend's domain.")
     id: str | None = field(None, doc="Id of the group, once it exists.")
     grants: tuple[AppliedGrant, ...] = field(
-        (), doc="Role assignments that this backend made, and revokes when they are removed.", list_type="atomic"
+        (), doc="Role assignments that this backend revokes when they are removed.", list_type="atomic"
     )
     preexisting: tuple[AppliedGrant, ...] | None = field(
         None,
-        doc="Role assignments that existed before they were declared. Only roleOwnership All revokes them.",
+        doc="Role assignments that were declared but never adopted. Declare them again to adopt them.",
         list_type="atomic",
     )
     extra_grants: tuple[ExtraGrant, ...] | None = field(

@@ -84,15 +84,24 @@ async def test_edits_change_only_role_assignments(env):
     assert [path for _, path, _ in env.cloud.requests if path.startswith(("/v3/groups", "/v3/role"))] == []
 
 
-async def test_assignment_made_by_hand_stays(env):
+async def test_only_a_declared_assignment_is_adopted(env):
     grant_by_hand(env, "1", "reader")
+    grant_by_hand(env, "2", "member")
     await declare(env, group("staff", "member", "reader"))
-    assert "role 'reader' of group 'staff'" in (await env.condition("RolesReady"))["message"]
 
     await declare(env)
 
-    assert granted(env) == {("staff", "reader", "")}
-    assert "role 'reader' of group 'staff'" in warnings(env)["RoleRetained"]
+    assert granted(env) == {("ops", "member", "")}
+    assert await env.reason("Ready") == "AllReady"
+
+
+async def test_removal_revokes_after_a_lost_status(env):
+    await env.client.patch(BACKENDS, key_of(await env.get()), {"status": {"applied": None}}, subresource="status")
+    await env.settle()
+
+    await declare(env)
+
+    assert granted(env) == set()
 
 
 async def test_assignment_that_the_backend_had_to_restore_is_its_own(env):
@@ -465,20 +474,18 @@ async def test_no_crash_leaves_an_assignment_behind(env):
     assert allowed > len(BOTH)
 
 
-async def test_adopted_provider_keeps_the_roles_that_its_groups_had(tmp_path):
+async def test_adopted_provider_revokes_a_removed_role(tmp_path):
     async with opened(tmp_path) as env:
         env.cloud.federated.roles.clear()
         env.cloud.federated.role("member")
         in_use.populate(env.cloud, "OIDC")
-        before = granted(env)
         await in_use.adopt(env, "OIDC")
-        assert "role 'member' of group 'staff'" in (await env.condition("MappingsReady"))["message"]
+        assert STAFF in granted(env)
 
         await env.edit(groups=None)
         await env.converge()
 
-        assert granted(env) == before
-        assert "role 'member' of group 'staff'" in warnings(env)["RoleRetained"]
+        assert STAFF not in granted(env)
 
 
 async def test_provider_that_lost_its_status_still_revokes(tmp_path):

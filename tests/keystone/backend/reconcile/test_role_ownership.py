@@ -5,12 +5,13 @@ from unittest.mock import AsyncMock
 import pytest
 from tests.fakes.keystone.strict import ADMIN_PROJECT
 from tests.keystone.external.harness import BACKENDS
-from tests.keystone.roles import STAFF, declare, granted, group, opened, warnings
+from tests.keystone.roles import STAFF, declare, forget_adoption, granted, group, opened, warnings
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import key_of
 from moorage.keystone.types.backend import RECLAIM
-from moorage.openstack.identity.client import Identity
+from moorage.openstack.identity.access import Access
+from moorage.openstack.identity.client import Identity, IdentityError
 
 pytestmark = pytest.mark.slow
 MEMBER = group("staff", "member")
@@ -309,22 +310,56 @@ async def test_broken_directory_of_another_domain_gets_one_bind_and_delays_nothi
 
 
 @both_sources
-async def test_without_the_field_a_removed_role_is_reported_until_it_is_gone_or_declared(env):
+async def test_role_that_was_never_adopted_is_reported_until_it_is_gone(env):
     earlier = by_hand(env, "ops", "member")
-    for _ in range(2):
-        await declare(env, MEMBER, group("ops", "member"))
-        assert await problem(env) is None
+    await declare(env, MEMBER, group("ops", "member"))
+    await forget_adoption(env)
 
-        await declare(env, MEMBER)
-        assert await problem(env) == "RoleRetained"
+    await declare(env, MEMBER)
+    assert (await problem(env), earlier in env.cloud.federated.grants) == ("RoleRetained", True)
 
     env.cloud.federated.grants.remove(earlier)
     assert await problem(env) is None
 
 
+@both_sources
+async def test_stored_preexisting_role_is_adopted_while_it_is_declared(env):
+    earlier = by_hand(env, "ops", "member")
+    await declare(env, MEMBER, group("ops", "member"))
+    await forget_adoption(env)
+    assert (await problem(env), earlier in env.cloud.federated.grants) == (None, True)
+
+    await declare(env, MEMBER)
+    assert (await problem(env), granted(env)) == (None, {STAFF})
+
+
+@both_sources
+async def test_adopted_role_of_the_last_administrator_stays(env):
+    last = by_hand(env, "ops", "admin", "system", "all")
+    await declare(env, MEMBER, {"name": "ops", "extraRoleAssignments": [{"role": "admin", "system": True}]})
+
+    await declare(env, MEMBER)
+    assert (await problem(env), last in env.cloud.federated.grants) == ("RoleProtected", True)
+
+    give_user(env, "successor", "admin", {"system": {"all": True}})
+    assert (await problem(env), granted(env)) == (None, {STAFF})
+
+
+async def test_only_an_adopted_admin_role_waits_for_the_list_of_assignments(env, monkeypatch):
+    for role in ("admin", "reader"):
+        by_hand(env, "ops", role)
+    await declare(env, MEMBER, group("ops", "admin", "reader"))
+    monkeypatch.setattr(Access, "assignments", AsyncMock(side_effect=IdentityError("GET /role_assignments", "failed")))
+
+    await declare(env, MEMBER)
+
+    assert (await problem(env), granted(env)) == ("RoleProtected", {STAFF, ("ops", "admin", "")})
+
+
 async def test_each_retained_role_is_named_with_its_command(env):
     earlier = [by_hand(env, "ops", role) for role in ("member", "reader")]
     await declare(env, group("ops", "member", "reader"))
+    await forget_adoption(env)
     await declare(env)
 
     message = (await env.condition(env.type))["message"]

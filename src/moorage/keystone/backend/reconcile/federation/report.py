@@ -169,7 +169,7 @@ def _federated(state: FederationState, domain: Condition, result: RuleResult) ->
         ("FederationObjectsProvisioned", _objects_message(state)),
     )
     mappings = _condition(
-        state, MAPPINGS_READY, rules_for(state).mappings, ("MappingsApplied", _mappings_message(state, state.objects))
+        state, MAPPINGS_READY, rules_for(state).mappings, ("MappingsApplied", _mappings_message(state))
     )
     return objects, _cautioned(state, _of_applied_generation(state, mappings))
 
@@ -222,10 +222,10 @@ def _objects_message(state: FederationState) -> str:
     return f"users log in through identity provider {desired.provider}, protocol {desired.protocol}"
 
 
-def _mappings_message(state: FederationState, objects: FederationObjects) -> str:
+def _mappings_message(state: FederationState) -> str:
     desired = state.desired_objects
     counts = f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(state.assignments)} role assignments"
-    return f"{counts} are applied{roles_note(state, _applied_record(state, objects).groups)}"
+    return f"{counts} are applied{roles_note(state)}"
 
 
 def _details(state: FederationState) -> JsonObject:

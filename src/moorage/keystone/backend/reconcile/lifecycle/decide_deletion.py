@@ -8,7 +8,7 @@ from moorage.core.listing import join_limited
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.backend.reconcile.adoption.release import domain_is_unmarked, other_owner_keeps_everything
 from moorage.keystone.backend.reconcile.plan import DeleteDomain, DisableDomain, DomainPlan, Plan
-from moorage.keystone.backend.reconcile.roles.record import assigned
+from moorage.keystone.backend.reconcile.roles.record import revoked_on_deletion
 from moorage.keystone.backend.reconcile.rule import POLL, RuleResult, Rules, evaluate
 from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, STUCK_SECONDS, BackendState, Lookup, State
 from moorage.keystone.backend.render import VARIANTS
@@ -187,7 +187,7 @@ def _retain_and_finalize(state: BackendState, why: str) -> Finalized:
                 f"{why}; identity provider {names} stays in Keystone with its mapping and protocol",
             ),
         )
-    if not state.creates_groups and (roles := assigned(state)):
+    if not state.creates_groups and (roles := revoked_on_deletion(state)):
         events.append(Event("Warning", "RoleRetained", f"{why}; not revoked: {join_limited(roles, 5)}"))
     return Finalized(state.events_with(*events, *_left_disabled(state)))
 
