@@ -155,8 +155,8 @@ spec:
                         - require
                         - verify-ca
                         - verify-full
-                        description: '`require` (the default) encrypts, `verify-ca` also checks the certificate, `verify-full`
-                          its name too.'
+                        description: '`require` encrypts, `verify-ca` also checks the certificate, and `verify-full` its name
+                          too. Default: `verify-full` with a CA, and `require` without one.'
                       caBundleSecretRef:
                         type: object
                         description: Secret with `ca.crt`, or the given key; required to verify.
@@ -585,7 +585,8 @@ spec:
                     default: RegionOne
                   publicEndpoint:
                     type: string
-                    description: 'URL under which clients reach Keystone; default: the gateway''s, or else the Service''s.'
+                    description: 'URL under which clients reach Keystone; default: the gateway''s, or else the Service''s.
+                      On one machine, a new Keystone''s catalog has its published port instead.'
                     maxLength: 512
                     pattern: ^https?://
                   internalEndpoint:
@@ -1297,6 +1298,9 @@ spec:
               endpoint:
                 type: string
                 description: URL of the Identity API.
+              publishedEndpoint:
+                type: string
+                description: URL of one machine's published port, which the catalog has unless the spec names a public URL.
               installedRelease:
                 type: string
                 description: Image tag of the installed release. Older releases are refused.

@@ -9,11 +9,16 @@ PUBLISHED = "moorage.internal/published"
 
 
 def published_address(service: JsonObject, port: int) -> str | None:
-    """Return the `ADDRESS:PORT` at which this host reaches a published port. A wildcard becomes loopback."""
+    """Return the `ADDRESS:PORT` at which this host reaches a published port."""
     for entry in (service["metadata"].get("annotations") or {}).get(PUBLISHED, "").split(","):
         number, _, address = entry.partition("=")
         if number == str(port):
-            host, _, host_port = address.rpartition(":")
-            reachable = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}.get(host, host)  # noqa: S104 - nothing is bound here
-            return f"{reachable}:{host_port}"
+            return reachable(address)
     return None
+
+
+def reachable(address: str) -> str:
+    """Replace a wildcard in a listening `ADDRESS:PORT` with loopback."""
+    host, _, port = address.rpartition(":")
+    host = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}.get(host, host)  # noqa: S104 - nothing is bound here
+    return f"{host}:{port}"

@@ -12,8 +12,8 @@ from .options import Sections, normalized
 
 
 def database_edits(old: object, new: object) -> Iterator[str]:
-    """Warn about another database server. The database's name and mode are immutable."""
-    effect = "unless it holds the same data, the service starts with an empty database; copy the data first"
+    """Warn about another database server, which may hold an outdated copy. The name and mode are immutable."""
+    effect = "copy the current data there first; an empty database is held back, but an outdated copy looks right"
     for field in (("host",), ("port",), ("engine",), ("clusterRef", "name")):
         before, after = (value_at(obj, "spec", "database", *field) for obj in (old, new))
         if before and after and str(before).lower() != str(after).lower():

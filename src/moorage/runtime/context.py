@@ -112,6 +112,7 @@ class ReconcileContext:
         cluster: the target cluster on which built-in kinds are read and written; empty for the operator's own.
         proxy: reaches the workloads of that target cluster. Controllers use `workloads`.
         is_command: whether a command runs the controllers, so that messages must not refer to a cluster.
+        published: the host addresses of one machine's Services, by the Service and its port as `--publish` names them.
     """
 
     client: Client
@@ -127,6 +128,7 @@ class ReconcileContext:
     proxy: WorkloadHttp | None = field(default=None, repr=False)
     probes: Prober = field(default_factory=Prober, repr=False)
     is_command: bool = False
+    published: Mapping[tuple[Key, str], str] = field(default_factory=dict)
     late_requests: LateRequests = field(default_factory=LateRequests, repr=False)
     _settled: dict[tuple[ResourceType, Key], tuple[str, str]] = field(default_factory=dict, init=False, repr=False)
 

@@ -11,7 +11,7 @@ import contextlib
 import math
 import socket
 import uuid
-from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -75,6 +75,7 @@ class Options:
     Args:
         namespace: watch only this namespace; empty means all.
         local: one-machine mode, in which the operator resolves Service names itself.
+        published: see `ReconcileContext`.
         leadership: None if this is the only replica.
         health_bind, metrics_bind: listen addresses; empty means off. Equal addresses share a listener.
         admissions: rules for the webhooks and for `Operator.handlers`.
@@ -98,6 +99,7 @@ class Options:
     allowed: tuple[Network, ...] = ()
     clusters_namespace: str = CLUSTERS_NAMESPACE
     shutdown_delay: float = 0.0
+    published: Mapping[tuple[Key, str], str] = field(default_factory=dict)
     probe_interval: float = INTERVAL
 
 
@@ -147,6 +149,7 @@ class Operator:
             self.cache,
             self._sessions(),
             local=self.options.local,
+            published=self.options.published,
             leading=self._may_write,
             probes=Prober(self.options.probe_interval),
         )

@@ -55,6 +55,19 @@ async def held(api, text):
     return set(re.findall(r"spec\.[\w.]+|keystone-credential-keys", message))
 
 
+async def lose_and_restore_keys(api, keys):
+    """The running pod reads and writes credentials throughout, with the keys that the backup has."""
+    key = api.key("keystone-credential-keys")
+    await api.client.delete(resources.SECRETS, key)
+    await api.until(KEYSTONE, "keystone", holds("CredentialKeysReady", "False", "CredentialKeysLost"))
+    user = (await api.administrator()).body["user"]["id"]
+    await credentials(api, "POST", credential={"type": "totp", "blob": "MEANWHILE", "user_id": user})
+
+    await api.client.create(resources.SECRETS, {"metadata": key._asdict(), "data": keys["data"]})
+    await api.until(KEYSTONE, "keystone", holds("Ready"))
+    assert {item["blob"] for item in (await credentials(api, "GET"))["credentials"]} == {"GEZDGNBV", "MEANWHILE"}
+
+
 async def test_database_is_untouched_until_the_manifest_matches_it(moorage_up, database, api):
     old, new = Cloud(api.client, "old"), Cloud(api.client, "new")
     documents = manifests(database, moorage_up.directory, "old")
@@ -90,12 +103,17 @@ async def test_database_is_untouched_until_the_manifest_matches_it(moorage_up, d
     await new.set_secret("keystone-admin", password=example.ADMIN_PASSWORD)
     await new.until(KEYSTONE, "keystone", holds("Ready"))
     assert [item["blob"] for item in (await credentials(new, "GET"))["credentials"]] == ["GEZDGNBV"]
+    await lose_and_restore_keys(new, keys)
     assert set(database.sql(f"SELECT url FROM {NAME}.endpoint").split()) == set(ENDPOINTS.values())
 
-    # An edit that points a running Keystone at another application's database.
-    with mariadb(database.folder / "other") as other:
+    # An edit that points a running Keystone at another application's database, and then at an empty one.
+    with mariadb(database.folder / "other") as other, mariadb(database.folder / "empty") as empty:
         other.sql(f"CREATE TABLE {NAME}.instances (id INT)")
         await new.client.patch(KEYSTONE, new.key("keystone"), {"spec": {"database": {"port": other.port}}})
         await held(new, "instances")
+
+        await new.client.patch(KEYSTONE, new.key("keystone"), {"spec": {"database": {"port": empty.port}}})
+        assert await held(new, f":{empty.port}") == {"spec.database"}
+        assert empty.sql(f"SHOW TABLES FROM {NAME}").split() == []
         assert other.sql(f"SHOW TABLES FROM {NAME}").split() == ["instances"]
         assert (await new.administrator()).status == 201

@@ -101,6 +101,7 @@ class KeystoneHarness:
     jobs_fail: bool = False
     later: timedelta = timedelta()
     pods_ready: bool = True
+    published: dict[tuple[Key, str], str] = field(default_factory=dict)
     running: tuple[str, ...] = ()
     """Names of Jobs that do not finish."""
 
@@ -144,6 +145,7 @@ class KeystoneHarness:
             await ctx.http.close()
             ctx.http = Sessions(resolver=LoopbackResolver(self.stub.port))
             ctx.clock = lambda: datetime.now(UTC) + self.later
+            ctx.published = self.published
             try:
                 for _ in range(30):
                     await reconcile_until_stable(ours, ctx, self.key, events=self.events)

@@ -248,7 +248,7 @@ async def test_removing_the_annotation_discards_the_staged_pair(env: KeystoneHar
     assert certificates((await secret_contents(env, "keystone-saml-sp-metadata"))["sp-metadata.xml"]) == 1
 
 
-async def test_deleted_key_pair_is_regenerated_with_a_warning(env: KeystoneHarness) -> None:
+async def test_deleted_key_pair_that_served_no_login_is_regenerated_with_a_warning(env: KeystoneHarness) -> None:
     await attach_saml(env)
     await env.drive()
     old = await secret_contents(env, "keystone-saml-sp")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import re
 from collections.abc import AsyncIterator
 from datetime import timedelta
 from pathlib import Path
@@ -13,7 +14,9 @@ from tests.crashpoints import Fence, every_crash_point
 from tests.keystone.service import given
 from tests.keystone.service.harness import KeystoneHarness, api_server, harness_factory, keystone_harness
 
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import JsonObject, Key
+from moorage.core.unfilled import placeholder
 from moorage.keystone.service.keys import repository
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -294,12 +297,64 @@ async def test_credential_keys_rotate_only_after_migration(env: KeystoneHarness)
     assert "keystone-credential-migrate" not in jobs
 
 
-@pytest.mark.parametrize("word", ["Fernet", "Credential"])
-async def test_deleted_keys_are_regenerated_with_a_warning(env: KeystoneHarness, word: str) -> None:
+async def test_deleted_token_keys_are_regenerated_with_a_warning(env: KeystoneHarness) -> None:
     await env.drive()
-    await env.client.delete(SECRET, Key(env.namespace, f"keystone-{word.lower()}-keys"))
+    await env.client.delete(SECRET, Key(env.namespace, "keystone-fernet-keys"))
     await env.drive()
-    assert [event.reason for event in env.events if event.type == "Warning"] == [f"{word}KeysLost"]
+    assert [event.reason for event in env.events if event.type == "Warning"] == ["FernetKeysLost"]
+    assert (await env.conditions())["Ready"][0] == "True"
+
+
+@pytest.mark.parametrize("has_pods", [True, False])
+async def test_lost_credential_keys_are_replaced_only_on_request(env: KeystoneHarness, has_pods: bool) -> None:
+    await env.drive()
+    key = Key(env.namespace, "keystone-credential-keys")
+
+    for _ in range(2):  # the annotation that is left from the first loss does not cover the second
+        await env.client.delete(SECRET, key)
+        if not has_pods:
+            await env.client.delete(DEPLOYMENT, env.key)
+        await env.drive()
+
+        assert (await env.conditions())["CredentialKeysReady"] == ("False", "CredentialKeysLost")
+        with pytest.raises(NotFound):
+            await env.client.get(SECRET, key)
+
+        annotations = {FORCE_ROLLOUT: held_change_of(await env.keystone()).revision}
+        await env.client.patch(KIND.resource, env.key, {"metadata": {"annotations": annotations}})
+        await env.drive()
+        assert (await env.conditions())["Ready"][0] == "True"
+
+
+async def test_placeholder_does_not_become_the_administrators_password(env: KeystoneHarness) -> None:
+    unfilled = {"stringData": {"password": placeholder("a password")}}
+    await env.client.patch(SECRET, Key(env.namespace, "keystone-admin"), unfilled)
+    await env.drive()
+
+    assert (await env.conditions())["BootstrapReady"] == ("False", "AdminSecretInvalid")
+    with pytest.raises(NotFound):
+        await env.client.get(JOB, Key(env.namespace, "keystone-bootstrap"))
+
+
+async def public_url_in_catalog(env: KeystoneHarness, address: str | None) -> str:
+    env.published = {(env.key, ""): address} if address else {}
+    await env.drive()
+    job = await env.client.get(JOB, Key(env.namespace, "keystone-bootstrap"))
+    return re.search(r"--bootstrap-public-url=([^']+)", str(job))[1]
+
+
+async def test_catalog_follows_the_published_port_unless_a_url_is_declared(env: KeystoneHarness) -> None:
+    assert await public_url_in_catalog(env, "0.0.0.0:5000") == "http://127.0.0.1:5000/v3"
+    assert await public_url_in_catalog(env, "127.0.0.1:5001") == "http://127.0.0.1:5001/v3"
+
+    declared = "https://keystone.test/v3"
+    await env.client.patch(KIND.resource, env.key, {"spec": {"bootstrap": {"publicEndpoint": declared}}})
+    assert await public_url_in_catalog(env, "127.0.0.1:5001") == declared
+
+
+async def test_catalog_in_use_keeps_the_services_name(env: KeystoneHarness) -> None:
+    before = await public_url_in_catalog(env, None)
+    assert await public_url_in_catalog(env, "127.0.0.1:5000") == before
 
 
 @pytest.mark.parametrize("text", ["yesterday", "2026-01-01", "0001-01-01T00:00:00+10:00"])

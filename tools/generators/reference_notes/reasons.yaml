@@ -47,7 +47,7 @@ NetworkPolicyNotRequired: The spec asks for no NetworkPolicy.
 DatabaseSynced: The database's schema matches the release.
 DBSyncInProgress: A Job is checking the database or updating its schema. Wait for it.
 DBSyncFailed: The Job that checks the database or updates its schema failed. Read its output in the message, and fix the account, server or release.
-ExistingDatabase: The database already holds data, and Moorage has written nothing to it. Read the report in the message before you consent to its adoption.
+ExistingDatabase: Starting on this database would overwrite or lose data, so Moorage has written nothing to it. Read the report in the message before you consent to its adoption.
 ExpandInProgress: An upgrade is preparing the schema for the new release. Wait for it.
 UpgradeRollingUpdate: An upgrade is replacing the pods. Wait for it.
 ContractInProgress: An upgrade is removing the parts of the schema that only the old release needs. Wait for it.
@@ -93,7 +93,7 @@ FernetKeysAvailable, CredentialKeysAvailable: The keys exist and are valid.
 FernetKeysRotated, CredentialKeysRotated: Moorage has rotated the keys.
 FernetKeysInvalid, CredentialKeysInvalid: The key Secret has unusable content. Correct it, or restore it from a backup.
 FernetKeysLost: The Secret with the token keys was lost, so earlier tokens are invalid. Restore it, or have users log in again.
-CredentialKeysLost: The Secret with the keys that encrypt stored credentials was lost. Restore it from a backup.
+CredentialKeysLost: The Secret with the keys that encrypt stored credentials is missing. [Restore it](../guides/keystone-maintenance.md#restore-keys), or force the hold to get new keys.
 MigratingCredentials: A Job is encrypting the stored credentials again before a key rotation. Wait for it.
 CredentialMigrationFailed: The Job that encrypts the stored credentials again failed, so their keys do not rotate. Read its log.
 TrustFlushReady: The CronJob that purges old trusts is configured.
@@ -110,7 +110,7 @@ FederationProxyImageMissing: An OIDC or SAML backend needs the proxy. Set the Ke
 FederationMetadataStale: A provider's metadata could not be fetched, so logins use the last good document. Read the operator's log.
 SAMLEntityIDChanged: Keystone's SAML entity ID has changed. Register its new metadata at the provider.
 SAMLKeyPairSwitched: The staged SAML key pair is now in use.
-SAMLKeyPairLost: The SAML key pair was missing, so Moorage generated another. Register the new metadata at the provider.
+SAMLKeyPairLost: The SAML key pair is missing. Restore its Secret. If you force the hold instead, register the new metadata at the provider.
 OIDCPassphraseLost: The session passphrase was missing, so Moorage generated another. OIDC users must sign in again.
 
 # Identity backends
@@ -139,7 +139,7 @@ FederationGroupReleased: A group is no longer declared. It stays in Keystone, wi
 AssigningRoles: Moorage is about to grant the declared roles. Wait for it.
 RolesGranted: Moorage has granted declared roles to groups.
 RoleRevoked: Moorage has revoked a role. The event is a warning if [someone else assigned it](ldap.md#own-all-roles).
-RoleRetained: A role that you removed stays, because [Moorage did not assign it](ldap.md#role-assignments). Revoke it yourself, or declare it again.
+RoleRetained: A role that you removed stays, because [Moorage never adopted it](ldap.md#role-assignments). Revoke it yourself, or declare it again.
 UserRolesFound: Some users have direct roles, which Moorage [never revokes](ldap.md#own-all-roles). Review them.
 AccessReduced: An LDAP edit rolled out, and [some users lost access](held-changes.md#who-keeps-access). Revert it if you did not intend that.
 AccessWidened: An LDAP edit rolled out, and [some users gained access](held-changes.md#who-keeps-access). Revert it if you did not intend that.

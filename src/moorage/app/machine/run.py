@@ -113,6 +113,7 @@ async def _run(options: UpOptions, lock: int) -> None:
 
         operator_options = Options(
             local=True,
+            published={(item.service, item.service_port): item.address for item in reversed(options.publications)},
             metrics_bind=options.metrics_bind,
             admissions=ADMISSIONS,
             allowed=options.allowed,

@@ -40,9 +40,8 @@ def checked(state: CinderState) -> RuleResult:
     if state.is_moving:  # the Job is that of `move_step`
         return NOT_APPLICABLE
 
-    # Stranded volumes must not delay a running Cinder's move to another server. Its status names them.
     check = database_check(state)
-    job = _job(state.cinder, lists_hosts=not check.deployed)
+    job = _job(state.cinder, was_deployed=check.deployed)
     step = check.next_step(job, state.now) if check.required else check.leftovers()
     if isinstance(step, tuple):
         return Plan("Database", step) if step else NOT_APPLICABLE
@@ -55,14 +54,21 @@ def move_step(state: CinderState) -> Plan | Waiting | Stalled | None:
     assert isinstance(trial.declared, Connection)
 
     check = replace(database_check(state), instance=trial.instance, connection=url_of(trial.declared).reveal())
-    step = check.until_passed(_job(state.declared), state.now)
+    step = check.until_passed(_job(state.declared, was_deployed=True), state.now)
     return Plan("Database", step) if isinstance(step, tuple) else step
 
 
-def _job(cinder: Cinder, *, lists_hosts: bool = False) -> JsonObject:
+def _job(cinder: Cinder, *, was_deployed: bool) -> JsonObject:
     consent = cinder.metadata.annotations.get(CONSENT, "")
-    settings = {"consent": consent, "table": "volume_types", "migrations": "cinder.db.migrations"}
-    if lists_hosts:
+    settings = {
+        "consent": consent,
+        "table": "volume_types",
+        "migrations": "cinder.db.migrations",
+        "hadData": was_deployed,
+    }
+
+    # Stranded volumes must not delay a running Cinder's move to another server. Its status names them.
+    if not was_deployed:
         settings["volumeHost"] = cinder.metadata.name
 
     return check_job(cinder.instance, with_defaults(cinder.spec.scheduler.deployment), settings)

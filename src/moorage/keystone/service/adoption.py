@@ -11,7 +11,7 @@ from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret import SecretText
 from moorage.openstack.adoption.decide import REASON, DatabaseCheck
 from moorage.openstack.adoption.job import CONSENT, SUFFIX, check_job
-from moorage.openstack.kinds import DEPLOYMENT, SECRET
+from moorage.openstack.kinds import SECRET
 from moorage.openstack.pods import Volume, secret_volume
 from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.trial.connection import Connection
@@ -22,7 +22,6 @@ from .conf import CREDENTIAL_KEYS
 from .keys.repository import version_of
 from .plan import Plan
 from .state import KeystoneState
-from .upgrade.progress import owned
 
 
 def database_check(state: KeystoneState) -> DatabaseCheck:
@@ -33,7 +32,7 @@ def database_check(state: KeystoneState) -> DatabaseCheck:
         instance=keystone.instance,
         connection=state.desired.connection.reveal(),
         live=state.live,
-        deployed=owned(state, DEPLOYMENT) is not None or keystone.status.endpoint is not None,
+        deployed=state.was_deployed,
         findings=state.database_findings,
         pod_failure=state.pod_failures.get(f"{state.name}-{SUFFIX}"),
         stored=stored if stored and stored.observed_generation == keystone.metadata.generation else None,
@@ -71,7 +70,7 @@ def objection(state: KeystoneState, message: str) -> HeldChange:
 
 
 def _job(state: KeystoneState, instance: ServiceInstance) -> JsonObject:
-    """Build the Job that checks whether the database already holds another Keystone's data.
+    """Build the Job that checks whether the database holds another Keystone's data, or lacks this one's.
 
     Keys are generated only after the check, so that users can supply the ones that belong to the database.
     """
@@ -92,6 +91,7 @@ def _job(state: KeystoneState, instance: ServiceInstance) -> JsonObject:
         "table": "user",
         "migrations": "keystone.common.sql.migrations",
         "identity": identity,
+        "hadData": state.was_deployed,
     }
     if forced := keystone.metadata.annotations.get(FORCE_ROLLOUT):
         settings["forced"] = forced

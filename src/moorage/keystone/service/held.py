@@ -13,14 +13,16 @@ from moorage.openstack.kinds import DEPLOYMENT
 
 from . import adoption, connections, invariants
 from .decide import endpoint_fault
+from .keys import lost
 from .state import KeystoneState
 from .upgrade import progress as upgrade
 
 
 def held_change(state: KeystoneState, reported: Sequence[Condition]) -> HeldChange | None:
+    lost_keys = (lost.credential_keys(state), lost.saml_key_pair(state))
     if upgrade.owned(state, DEPLOYMENT) is None:
-        return None
-    return combined(_holds(state, reported))
+        return combined(lost_keys)
+    return combined((*lost_keys, *_holds(state, reported)))
 
 
 def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[HeldChange]:

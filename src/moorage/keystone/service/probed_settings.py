@@ -72,7 +72,7 @@ PROBED_SETTINGS: Final = (
         condition=PUBLIC_ENDPOINT_READY,
         revision_prefix="endpoint",
         values=_public_endpoints,
-        keep=lambda inputs, _served: replace(inputs, keystone=inputs.keystone.with_published_endpoint()),
+        keep=lambda inputs, _served: replace(inputs, keystone=inputs.keystone.with_served_endpoint()),
         probe=url_probe,
         is_monitored=True,
     ),

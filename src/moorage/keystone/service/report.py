@@ -29,6 +29,7 @@ from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
 from .directory_trials import access_events
 from .held import held_change
+from .keys.lost import CREDENTIAL_KEYS_LOST
 from .probed_settings import PROBED_SETTINGS
 from .state import KeystoneState
 from .upgrade import decide as upgrade
@@ -52,7 +53,7 @@ REASONS: Final = {
     "FernetKeysReady": ("GeneratingKeys", *(f"FernetKeys{word}" for word in _KEYS)),
     "CredentialKeysReady": (
         "GeneratingKeys", *(f"CredentialKeys{word}" for word in _KEYS), "MigratingCredentials",
-        "CredentialMigrationFailed",
+        "CredentialMigrationFailed", CREDENTIAL_KEYS_LOST,
     ),
     "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired"),
     "DatabaseReady": (
@@ -84,12 +85,12 @@ REASONS: Final = {
 _WARNED: Final = frozenset(
     {"ConfigError", "FernetKeysInvalid", "CredentialKeysInvalid", "CredentialMigrationFailed", "DBSyncFailed",
      "BootstrapFailed", "AdminSecretInvalid", "ForeignObject", "WriteRefused", EXISTING_DATABASE,
-     NOT_SHARED, "PasswordNotRotated", CHANGE_HELD_BACK, *upgrade.FAILURES}
+     CREDENTIAL_KEYS_LOST, NOT_SHARED, "PasswordNotRotated", CHANGE_HELD_BACK, *upgrade.FAILURES}
 )  # fmt: skip
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
     "IdentityBackendSkipped", "FederationProxyImageMissing", "FederationMetadataStale", "SAMLEntityIDChanged",
-    "SAMLKeyPairSwitched", "SAMLKeyPairLost", "OIDCPassphraseLost", "FernetKeysLost", "CredentialKeysLost",
+    "SAMLKeyPairSwitched", "SAMLKeyPairLost", "OIDCPassphraseLost", "FernetKeysLost",
     "ExtraConfigOwnedKeyOverride", "FernetKeysRotated", "CredentialKeysRotated", "AdminPasswordRotated",
     *sorted(_WARNED),
     UNAVAILABLE, ABANDONED,
@@ -159,6 +160,7 @@ def _status(state: KeystoneState) -> JsonObject:
     live = state.child(DEPLOYMENT, state.name)
     return {
         "endpoint": state.keystone.public_endpoint if live is not None else stored.endpoint,
+        "publishedEndpoint": stored.published_endpoint,
         **upgrade_progress.status(state),
         "skippedBackends": _skipped(state) or None,
         "backendFault": backend_fault(state),

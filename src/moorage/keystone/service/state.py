@@ -15,7 +15,7 @@ from moorage.openstack.adoption.job import Findings
 from moorage.openstack.external.feature import Feature, Observed
 from moorage.openstack.external.rules import FeatureStep
 from moorage.openstack.jobs import JobReasons, next_step
-from moorage.openstack.kinds import CONFIG_MAP, JOB
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB
 from moorage.openstack.policy import rendered_rules
 from moorage.openstack.scripts.access_change import AccessChange
 from moorage.openstack.trial.database import is_move
@@ -97,6 +97,13 @@ class KeystoneState:
     @property
     def cache_pause(self) -> JsonObject | None:
         return self.child(CONFIG_MAP, f"{self.name}-{PAUSE_SUFFIX}")
+
+    @property
+    def was_deployed(self) -> bool:
+        """Whether this Keystone has ever had API pods, and so has had data and keys."""
+        deployment = self.child(DEPLOYMENT, self.name)
+        has_pods = deployment is not None and self.owns(deployment)
+        return has_pods or self.keystone.status.endpoint is not None
 
     @property
     def is_moving(self) -> bool:

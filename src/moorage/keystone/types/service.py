@@ -106,7 +106,8 @@ class Bootstrap(Model):
     )
     public_endpoint: str | None = field(
         None,
-        doc="URL under which clients reach Keystone; default: the gateway's, or else the Service's.",
+        doc="URL under which clients reach Keystone; default: the gateway's, or else the Service's."
+        " On one machine, a new Keystone's catalog has its published port instead.",
         max_length=512,
         pattern="^https?://",
     )
@@ -247,6 +248,9 @@ class KeystoneStatus(Model):
     rejections: tuple[RejectionStatus, ...] | None = rejections_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Identity API.")
+    published_endpoint: str | None = field(
+        None, doc="URL of one machine's published port, which the catalog has unless the spec names a public URL."
+    )
     installed_release: str | None = field(None, doc="Image tag of the installed release. Older releases are refused.")
     target_release: str | None = field(None, doc="Release that is being rolled out.")
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate or Contracting.")
@@ -290,7 +294,7 @@ class Keystone(Resource):
     def with_spec(self, **fields: object) -> Keystone:
         return self.model_copy(update={"spec": self.spec.model_copy(update=fields)})
 
-    def with_published_endpoint(self) -> Keystone:
+    def with_served_endpoint(self) -> Keystone:
         """Return a copy that declares the public endpoint in the status."""
         bootstrap = self.spec.bootstrap.model_copy(update={"public_endpoint": self.status.endpoint})
         return self.with_spec(bootstrap=bootstrap)
@@ -299,7 +303,7 @@ class Keystone(Resource):
     def served_base(self) -> str:
         """The `public_base` in effect, which is the previous one while a change is tested or held back."""
         is_held = any(item.type == PUBLIC_ENDPOINT_READY for item in self.status.conditions)
-        return (self.with_published_endpoint() if is_held else self).public_base
+        return (self.with_served_endpoint() if is_held else self).public_base
 
     @property
     def internal_endpoint(self) -> str:
@@ -315,7 +319,11 @@ class Keystone(Resource):
         """The URLs to publish, by interface. The operator's own requests go to the Service regardless."""
         declared = self.spec.bootstrap
         internal = declared.internal_endpoint or self.internal_endpoint
-        return {"admin": declared.admin_endpoint or internal, "internal": internal, "public": self.public_endpoint}
+
+        public = self.public_endpoint
+        if not (declared.public_endpoint or self.spec.gateway):
+            public = self.status.published_endpoint or public
+        return {"admin": declared.admin_endpoint or internal, "internal": internal, "public": public}
 
     @property
     def retention(self) -> Retention:

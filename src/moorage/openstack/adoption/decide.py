@@ -81,13 +81,13 @@ class DatabaseCheck:
         return step
 
     def _without_consent(self, step: Waiting, *, is_current: bool) -> Waiting:
-        """Put the check's findings into a waiting step, while nobody has consented to using the existing data.
+        """Put the check's findings into a waiting step, while nobody has consented to them.
 
         The Job is retried, in case the database or the keys change. Its last report stands meanwhile.
         """
         if self.findings and is_current:
             name = database_name(self.instance.database)
-            message = f"{name} already holds data, and nothing has been written to it: {self.findings.message}"
+            message = f"nothing has been written to {name}, because {self.findings.message}"
             return Waiting(REASON, message, after=step.after)
         if self.stored is not None and self.stored.reason == REASON and not self.pod_failure:
             return Waiting(REASON, self.stored.message, after=step.after)

@@ -1,4 +1,4 @@
-"""List what starting a service would overwrite in its database. This runs in the service's image and only reads.
+"""List what starting a service on a database would overwrite or lose. This runs in the service's image and only reads.
 
 Usage: python3 -c SOURCE SETTINGS_JSON, with OS_DATABASE__CONNECTION and ADMIN_PASSWORD in the environment.
 
@@ -40,14 +40,17 @@ def rows(connection: Any, query: str, **parameters: str) -> list[Any]:
 
 def changes(connection: Any, settings: Settings) -> Iterator[str]:
     tables = sqlalchemy.inspect(connection).get_table_names()
-    if settings["table"] not in tables:
-        if others := sorted(set(tables) - {"alembic_version"}):
-            yield f'the schema would be created beside the tables of another application, such as "{others[0][:64]}"'
+    has_schema = settings["table"] in tables
+    others = sorted(set(tables) - {"alembic_version"})
+    if others and not has_schema:
+        yield f'the schema would be created beside the tables of another application, such as "{others[0][:64]}"'
+
+    count = sqlalchemy.select(sqlalchemy.func.count()).select_from(sqlalchemy.table(settings["table"]))
+    if not (has_schema and connection.scalar(count)):
+        if settings.get("hadData"):
+            yield "the service would start again without any of its data (copy the data, or correct spec.database)"
         return
-    if not connection.scalar(
-        sqlalchemy.select(sqlalchemy.func.count()).select_from(sqlalchemy.table(settings["table"]))
-    ):
-        return
+
     yield from schema_changes(connection, settings["migrations"])
     if host := settings.get("volumeHost"):
         yield from stranded_volumes(connection, host)

@@ -27,6 +27,7 @@ from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import Satisfied
 
+from . import lost
 from .repository import (
     ROTATED_AT,
     Commit,
@@ -107,6 +108,9 @@ def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
 
 def credential_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
     """Create the credential keys. `credential_rotation` runs later, once the database is available."""
+    if held := lost.credential_keys(seen):
+        return Stalled(held.cause, held.message)
+
     found = _repository(seen, "Credential")
     return _usable(seen, found) or _satisfied(found)
 
@@ -172,11 +176,11 @@ def _usable(state: KeystoneState, found: _Repository) -> Plan | Stalled | None:
 
 
 def _lost(state: KeystoneState, found: _Repository) -> tuple[Warn, ...]:
-    """Warn about lost keys. An existing Deployment proves that there were keys before."""
-    if state.child(DEPLOYMENT, state.name) is None:
+    """Warn if the new keys replace lost ones."""
+    if not state.was_deployed:
         return ()
-    harm = _harm_of_new_keys(found)
-    text = f'Secret "{found.secret}" was missing, so new keys were generated: {harm} until it is restored from a backup'
+
+    text = f'Secret "{found.secret}" was missing, so new keys were generated: {_harm_of_new_keys(found)}'
     return (Warn(f"{found.key_type}KeysLost", text),)
 
 

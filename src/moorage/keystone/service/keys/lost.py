@@ -1,0 +1,57 @@
+"""Hold back the replacement of lost keys on which stored data or an identity provider depends.
+
+A Secret that was pruned by mistake can be restored, but not once new keys are in use. The running pods keep the lost
+keys meanwhile. Forcing the hold is the request for new ones.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.core.digest import json_digest
+from moorage.core.edits import HeldChange, is_forced
+from moorage.keystone.backend.settings.federation.sidecar import PAIR_SUFFIX
+from moorage.keystone.service.state import KeystoneState
+from moorage.openstack.kinds import SECRET
+
+CREDENTIAL_KEYS_LOST: Final = "CredentialKeysLost"
+KEY_PAIR_LOST: Final = "SAMLKeyPairLost"
+
+
+def credential_keys(state: KeystoneState) -> HeldChange | None:
+    secret = f"{state.name}-credential-keys"
+    if state.child(SECRET, secret) is not None or not state.was_deployed:
+        return None
+
+    harm = "they cannot read stored credentials, such as EC2 and TOTP secrets"
+    return _hold(state, CREDENTIAL_KEYS_LOST, secret, harm)
+
+
+def saml_key_pair(state: KeystoneState) -> HeldChange | None:
+    is_missing = state.desired.federation.needs_pair and state.inputs.pair is None
+    is_in_use = any(item.kept and item.backend.spec.saml for item in state.inputs.backends)
+    if not (is_missing and is_in_use):
+        return None
+
+    harm = "SAML logins can fail until you register the new SP metadata at the identity provider"
+    return _hold(state, KEY_PAIR_LOST, state.name + PAIR_SUFFIX, harm)
+
+
+def _hold(state: KeystoneState, cause: str, secret: str, harm: str) -> HeldChange | None:
+    revision = _revision(state, cause)
+    if is_forced(state.keystone.metadata.annotations, revision):
+        return None
+
+    message = f'Secret "{secret}" is missing. Restore it from a backup. New keys are held back, because {harm}'
+    return HeldChange(cause, revision, message)
+
+
+def _revision(state: KeystoneState, cause: str) -> str:
+    """Identify this loss, so that an annotation that is left from an earlier one forces nothing."""
+    held = state.keystone.status.held_change
+    for objection in held.each if held else ():
+        if objection.cause == cause and objection.revision:
+            return objection.revision
+
+    first_seen = [cause, state.uid, state.keystone.metadata.resource_version]
+    return f"keys-{json_digest(first_seen)[:8]}"
