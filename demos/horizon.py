@@ -25,6 +25,7 @@ sys.path.insert(0, str(ROOT))
 
 from tests.delegation.harness import Service, running_service  # noqa: E402
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel  # noqa: E402
+from tests.examples import EXAMPLES  # noqa: E402
 from tests.real import horizon  # noqa: E402
 from tests.real.chromium import chromium, profile  # noqa: E402
 from tests.real.delegation.cloud import Cloud, User, running_cloud  # noqa: E402
@@ -32,7 +33,7 @@ from tests.real.directory import slapd  # noqa: E402
 
 from demos.steps import expect, log, screenshot_folder  # noqa: E402
 
-EXAMPLE = ROOT / "examples/keystone-ldap"
+EXAMPLE = EXAMPLES / "keystone-ldap"
 DOMAIN, USER = "planetexpress", "fry"
 """The sample users have their names as passwords."""
 SERVICES = ("Heat", "Aodh", "Mistral")
@@ -59,7 +60,7 @@ def export(folder: Path, cloud: Cloud, directory_url: str) -> Path:
     }
     (folder / "cloud.yaml").write_text(yaml.safe_dump_all([keystone, backend]))
     command = [Path(sys.executable).with_name("moorage"), "export", "cloud.yaml", EXAMPLE / "10-secrets.yaml"]
-    result = subprocess.run([*command, "--out", "exported"], cwd=folder, capture_output=True, text=True)
+    result = subprocess.run([*command, "--out", "exported", "--new-cloud"], cwd=folder, capture_output=True, text=True)
     if result.returncode:
         raise SystemExit(result.stderr)
     return folder / "exported"

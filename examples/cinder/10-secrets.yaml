@@ -9,7 +9,7 @@ metadata:
   name: keystone-admin
   namespace: openstack
 stringData:
-  password: change-me-please
+  password: <REPLACE with a new password for admin>
 ---
 apiVersion: v1
 kind: Secret
@@ -18,7 +18,7 @@ metadata:
   namespace: openstack
 stringData:
   username: cinder
-  password: change-me-database
+  password: <REPLACE with a new password for the database>
 ---
 apiVersion: v1
 kind: Secret
@@ -27,7 +27,7 @@ metadata:
   namespace: openstack
 stringData:
   username: cinder
-  password: change-me-broker
+  password: <REPLACE with a new password for the broker>
 ---
 apiVersion: v1
 kind: Secret
@@ -35,4 +35,4 @@ metadata:
   name: cinder-service-user
   namespace: openstack
 stringData:
-  password: change-me-service-user
+  password: <REPLACE with a new password for the service user>

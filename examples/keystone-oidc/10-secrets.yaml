@@ -9,7 +9,7 @@ metadata:
   name: keystone-admin
   namespace: openstack
 stringData:
-  password: change-me-please
+  password: <REPLACE with a new password for admin>
 ---
 # Our client at the provider: its secret, and the authority that signed the provider's certificate.
 apiVersion: v1

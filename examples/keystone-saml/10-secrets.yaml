@@ -9,7 +9,7 @@ metadata:
   name: keystone-admin
   namespace: openstack
 stringData:
-  password: change-me-please
+  password: <REPLACE with a new password for admin>
 ---
 # The provider's metadata, as its administrator gives it to you: one EntityDescriptor.
 apiVersion: v1

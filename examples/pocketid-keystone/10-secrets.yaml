@@ -9,7 +9,7 @@ metadata:
   name: keystone-admin
   namespace: openstack
 stringData:
-  password: change-me-please
+  password: <REPLACE with a new password for admin>
 ---
 # An administrator's API key of the running Pocket-ID.
 apiVersion: v1

@@ -11,7 +11,7 @@ metadata:
   name: keystone-admin
   namespace: openstack
 stringData:
-  password: change-me-please
+  password: <REPLACE with a new password for admin>
 ---
 apiVersion: v1
 kind: Secret
@@ -20,7 +20,7 @@ metadata:
   namespace: openstack
 stringData:
   username: keystone
-  password: change-me-keystone-database
+  password: <REPLACE with a new password for the database user keystone>
 ---
 apiVersion: v1
 kind: Secret
@@ -29,7 +29,7 @@ metadata:
   namespace: openstack
 stringData:
   username: cinder
-  password: change-me-cinder-database
+  password: <REPLACE with a new password for the database user cinder>
 ---
 apiVersion: v1
 kind: Secret
@@ -38,7 +38,7 @@ metadata:
   namespace: openstack
 stringData:
   username: cinder
-  password: change-me-broker
+  password: <REPLACE with a new password for the broker>
 ---
 apiVersion: v1
 kind: Secret
@@ -46,4 +46,4 @@ metadata:
   name: cinder-service-user
   namespace: openstack
 stringData:
-  password: change-me-service-user
+  password: <REPLACE with a new password for the service user>

@@ -4,13 +4,13 @@ import base64
 import contextlib
 import itertools
 from dataclasses import dataclass, field
-from pathlib import Path
 
 import yaml
 from aiohttp.test_utils import TestServer
 from tests.cinder.stub_api import StubApi
 from tests.crashpoints import Fence, cached_context
 from tests.e2e.cloud import Cloud, condition
+from tests.examples import EXAMPLES
 from tests.keystone.service.harness import LoopbackResolver, established, finished_job_status, rolled_out_status
 from tests.real.prepared_apiserver import prepared_apiserver
 
@@ -26,7 +26,6 @@ from moorage.openstack.kinds import DEPLOYMENT, JOB, OWNED, POD, SECRET
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.reconciler import Reconciler
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
 CINDER, BACKEND = CINDER_KIND.resource, BACKEND_KIND.resource
 BACKUP_BACKEND = BACKUP_KIND.resource
 KEY = "AQDHlkVoYx3QKRAAk9m6j4QzG8w2yK0hfr9c6g=="

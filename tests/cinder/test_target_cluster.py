@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import base64
 from datetime import timedelta
-from pathlib import Path
 
 import pytest
 import yaml
 from aiohttp import web
 from tests.argocd import is_prunable
+from tests.examples import EXAMPLES
 from tests.keystone.backend.harness import conditions
 from tests.keystone.service.harness import established
 from tests.real.prepared_apiserver import prepared_apiserver
@@ -43,7 +43,6 @@ from moorage.runtime.tasks import background
 
 pytestmark = pytest.mark.slow
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
 KEY, RBD = Key(NAMESPACE, "cinder"), Key(NAMESPACE, "rbd-a")
 VOLUME = Key(NAMESPACE, names.volume_deployment(KEY.name, RBD.name))
 UNAVAILABLE = "False/TargetClusterUnavailable"

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pytest
 from tests.cli.runner import run_moorage
+from tests.examples import EXAMPLES
 from tests.real.embedded import Embedded, embedded
 
 Run = Callable[..., "subprocess.CompletedProcess[str]"]
-EXAMPLE = Path(__file__).parents[2] / "examples" / "keystone-ldap"
+EXAMPLE = EXAMPLES / "keystone-ldap"
 
 
 @pytest.fixture

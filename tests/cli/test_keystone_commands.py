@@ -12,6 +12,7 @@ import pytest
 import yaml
 from tests.docs.commands import PAGES, ROOT
 from tests.e2e.cloud import cloud
+from tests.examples import EXAMPLES
 from tests.keystone.external import federated as external
 
 from moorage.app.jobs.manage import manage_job
@@ -21,7 +22,7 @@ from moorage.keystone.service.pods import Mounts, api_template, job_template
 from moorage.keystone.types.service import Keystone
 from moorage.kube import resources
 
-EXAMPLES = Path(__file__).parents[2] / "examples" / "cinder"
+EXAMPLE = EXAMPLES / "cinder"
 TYPES = {
     **{item.kind: item for item in (resources.NAMESPACES, resources.SECRETS, resources.SERVICES)},
     **{kind.kind: kind.resource for kind in KINDS},
@@ -36,7 +37,7 @@ def _objects(namespace, public):
     yield {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}
     yield core("Secret", "keystone-bootstrap", stringData={"password": PASSWORD})
     for file, name in (("30-keystone.yaml", "keystone"), ("40-cinder.yaml", "cinder")):
-        text = (EXAMPLES / file).read_text().replace(".openstack.svc", f".{namespace}.svc")
+        text = (EXAMPLE / file).read_text().replace(".openstack.svc", f".{namespace}.svc")
         resource = yaml.safe_load(text)
         resource["metadata"]["namespace"] = namespace
         if public:
@@ -184,7 +185,7 @@ def test_errors_name_the_keystone(moorage, kubeconfig, words, code, message):
 
 
 def test_the_manage_job_has_the_domain_files_but_no_proxy_probes_or_api_label():
-    document = yaml.safe_load((EXAMPLES / "30-keystone.yaml").read_text())
+    document = yaml.safe_load((EXAMPLE / "30-keystone.yaml").read_text())
     document["spec"]["database"] = {"host": "db.example.com", "database": "keystone", "secretRef": {"name": "db"}}
     keystone = Keystone.model_validate(document)
     plain = api_template(keystone, Mounts("config", "domains"), "connection")
@@ -205,7 +206,7 @@ def test_the_manage_job_has_the_domain_files_but_no_proxy_probes_or_api_label():
 
 
 def test_every_management_command_loads_the_cache_backend_of_the_api():
-    document = yaml.safe_load((EXAMPLES / "30-keystone.yaml").read_text())
+    document = yaml.safe_load((EXAMPLE / "30-keystone.yaml").read_text())
     document["spec"]["cache"] = {"servers": ["cache.test:11211"]}
     keystone = Keystone.model_validate(document)
     served = {"spec": {"template": api_template(keystone, Mounts("config"), "connection")}}

@@ -6,15 +6,14 @@ import json
 import shutil
 import urllib.request
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 import yaml
 from tests.cli.pocketid_harness import NAMESPACE, SECRETS, Harness, machine
+from tests.examples import EXAMPLES
 from tests.fakes.pocketid import API_KEY, Fake, running
 from tests.real.ports import free_port
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
 USER = {
     "apiVersion": "pocketid.internal/v1alpha1",
     "kind": "PocketIDUser",

@@ -91,8 +91,8 @@ def run(moorage, cluster, tmp_path):
         ("lint invalid.yaml", "spec.ldap.url"),
         ("render same.yaml --out out -o json", "keystone.conf"),
         ("render invalid.yaml --out out", "spec.ldap.url"),
-        ("export volumes.yaml --out out --layout plain", "Steps"),
-        ("export invalid.yaml --out out --layout plain", "spec.ldap.url"),
+        ("export volumes.yaml --out out --layout plain --new-cloud", "Steps"),
+        ("export invalid.yaml --out out --layout plain --new-cloud", "spec.ldap.url"),
     ],
 )
 def test_command_prints_no_secret(run, words, shown):

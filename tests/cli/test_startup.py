@@ -5,14 +5,14 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-from pathlib import Path
 
 import click
 import pytest
+from tests.examples import EXAMPLES
 
 from moorage.cli import COMMANDS, build
 
-EXAMPLES = Path(__file__).parents[2] / "examples" / "keystone-ldap"
+EXAMPLE = EXAMPLES / "keystone-ldap"
 HEAVY = (
     "aiohttp",
     "asyncio",
@@ -44,17 +44,17 @@ def _loaded(*arguments: str) -> set[str]:
 
 @pytest.mark.parametrize("file", ["10-secrets.yaml", "20-keystone.yaml", "30-backend.yaml", "../delegation/heat.yaml"])
 def test_lint_imports_no_network_or_cryptography_library(file: str) -> None:
-    assert not _loaded("lint", str(EXAMPLES / file)).intersection(HEAVY)
+    assert not _loaded("lint", str(EXAMPLE / file)).intersection(HEAVY)
 
 
 def test_lint_imports_only_the_kinds_in_the_files() -> None:
-    loaded = _loaded("lint", str(EXAMPLES / "30-backend.yaml"))
+    loaded = _loaded("lint", str(EXAMPLE / "30-backend.yaml"))
     assert "moorage.keystone.types.backend" in loaded
     assert "moorage.keystone.types.service" not in loaded
 
 
 def test_lint_imports_the_cel_type_checker_only_when_needed() -> None:
-    assert "moorage.schema.cel.typecheck" not in _loaded("lint", str(EXAMPLES / "30-backend.yaml"))
+    assert "moorage.schema.cel.typecheck" not in _loaded("lint", str(EXAMPLE / "30-backend.yaml"))
 
 
 @pytest.mark.parametrize("command", ["status", "status idbackend", "get all"])

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import yaml
 from tests.docs.commands import KUBERNETES, ROOT, commands
+from tests.examples import EXAMPLES
 
 SYSTEM = "moorage-system"
 QUOTA = {"requests.cpu": "16", "requests.memory": "32Gi", "limits.memory": "64Gi"}
@@ -50,8 +51,8 @@ class Cluster:
 
     @classmethod
     def from_environment(cls, folder):
-        for name in ("deploy", "examples"):
-            (folder / name).symlink_to(ROOT / name)
+        (folder / "deploy").symlink_to(ROOT / "deploy")
+        (folder / "examples").symlink_to(EXAMPLES)
         return cls(folder, *(os.environ[name] for name in ("CLUSTER_KUBECONFIG", "REGISTRY", "CLUSTER_HOST_IP")))
 
     @property
@@ -107,7 +108,7 @@ class Cluster:
     def example(self, pattern, *replacements):
         """The documents of example files, with our registry and without their Namespace."""
         documents = []
-        for file in sorted((ROOT / "examples").glob(pattern)):
+        for file in sorted(EXAMPLES.glob(pattern)):
             text = file.read_text().replace(": moorage/", f": {self.registry}/moorage/")
             for old, new in replacements:
                 text = text.replace(old, new)

@@ -18,6 +18,7 @@ from typing import Any
 
 import pytest
 import yaml
+from tests.examples import EXAMPLES
 from tests.real.kubectl import Kubectl, programs
 from tests.real.kubernetes import BIN, VERSION, Kubernetes, built, kubernetes, write_kubeconfig
 from tests.real.ports import free_port
@@ -248,7 +249,7 @@ def test_image_lock_file_has_everything_that_the_operator_imports(tmp_path: Path
         subprocess.run(argv, check=True, cwd=tmp_path)
 
     # The examples are alternatives, which define some of the same objects.
-    examples = sorted({str(file.parent) for file in (ROOT / "examples").rglob("*.yaml")})
+    examples = sorted({str(file.parent) for file in EXAMPLES.rglob("*.yaml")})
     for words in (["version"], ["crds"], ["lint", *examples]):
         subprocess.run([str(python.with_name("moorage")), *words], check=True, cwd=tmp_path, stdout=subprocess.DEVNULL)
     done = subprocess.run(

@@ -21,6 +21,7 @@ import yaml
 from tests.docs.commands import ROOT
 from tests.e2e import example
 from tests.e2e.one_machine.machine import Machine
+from tests.examples import EXAMPLES
 from tests.real.kubectl import MACHINE
 
 from moorage.core.meta import JsonObject
@@ -29,7 +30,7 @@ from moorage.core.meta import JsonObject
 def copy(folder: Path) -> Path:
     """Copy the repository files that the commands use."""
     checkout = folder / "checkout"
-    shutil.copytree(ROOT / "examples", checkout / "examples")
+    shutil.copytree(EXAMPLES, checkout / "examples")
     shutil.copytree(ROOT / "deploy" / "monitoring", checkout / "deploy" / "monitoring")
     return checkout
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 import copy
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
 import yaml
+from tests.examples import EXAMPLES
 from tests.real.directory import Directory
 
 from moorage.core.meta import JsonObject
 
-FOLDER = Path(__file__).parents[2] / "examples" / "keystone-ldap"
+FOLDER = EXAMPLES / "keystone-ldap"
 ADMIN_PASSWORD = "change-me-please"
 BIND_PASSWORD = "good-news-everyone"
 BACKEND = "planetexpress"

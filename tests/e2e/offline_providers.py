@@ -5,18 +5,17 @@ They use explicit endpoints or inline metadata, at a loopback address that the o
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import aiohttp
 import yaml
 from tests.e2e.cloud import BACKEND, KEYSTONE, Cloud, holds
 from tests.e2e.example import QUICK
+from tests.examples import EXAMPLES
 from tests.keystone.service.federated import idp_metadata
 
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
 
-EXAMPLE = Path(__file__).parents[2] / "examples" / "keystone-oidc"
+EXAMPLE = EXAMPLES / "keystone-oidc"
 AUTH = "/OS-FEDERATION/identity_providers/{}/protocols/openid/auth"
 
 

@@ -127,6 +127,8 @@ def export(folder: Path, documents: list[JsonObject], layout: str = "plain", *ar
     """Export to `folder/out`, with JSON output unless `arguments` say otherwise."""
     (folder / "cloud.yaml").write_text(yaml.safe_dump_all(documents))
     words = ["export", "cloud.yaml", "--out", "out", "--layout", layout, "-o", "json", *arguments]
+    if "--current" not in arguments:
+        words.append("--new-cloud")
     return Exported(folder / "out", run_moorage(words, folder))
 
 

@@ -6,6 +6,8 @@ import re
 import stat
 
 import pytest
+import yaml
+from tests.cli.runner import run_moorage
 from tests.export import manifests
 from tests.export.manifests import LAYOUTS, cloud, everything, export, ldap, nfs, oidc, rbd, saml, secret
 from tests.keystone.external import federated
@@ -183,3 +185,14 @@ def test_backend_with_the_wrong_reference_is_named(tmp_path):
     assert process.returncode == 2
     assert "openstack/planetexpress" in process.stderr
     assert "{kind: ExternalKeystone, name: cloud}" in process.stderr
+
+
+@pytest.mark.parametrize("documents", [[cloud(), *ldap()], rbd()], ids=["identity", "volumes"])
+def test_export_without_a_comparison_is_refused(tmp_path, documents):
+    (tmp_path / "cloud.yaml").write_text(yaml.safe_dump_all(documents))
+
+    result = run_moorage(["export", "cloud.yaml", "--out", "out"], tmp_path)
+
+    assert result.returncode == 2
+    assert all(option in result.stderr for option in ("--current", "--new-cloud"))
+    assert not (tmp_path / "out").exists()

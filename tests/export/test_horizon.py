@@ -1,17 +1,15 @@
 """Horizon's settings, run as Horizon runs them. tests/e2e/federation/test_horizon.py logs in with them."""
 
-from pathlib import Path
-
 import jinja2
 import pytest
 import yaml
+from tests.examples import EXAMPLES
 from tests.export.manifests import HORIZON_FILES, LAYOUTS, TEMPLATE_TEXT, cloud, export, ldap, nfs, oidc, saml
 
 from moorage.app.export import horizon_parts
 from moorage.keystone.export import Logins
 from moorage.keystone.types.external import KIND as EXTERNAL
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
 DEFAULTS = {
     "_": str,
     "AVAILABLE_REGIONS": [],

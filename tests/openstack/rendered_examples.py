@@ -1,9 +1,8 @@
 """Render the Keystone and Cinder examples with extra workload settings."""
 
-from pathlib import Path
-
 import yaml
 from tests.cinder.harness import KEY
+from tests.examples import EXAMPLES
 from tests.keystone.service import given
 
 from moorage.app.systems import ADMISSIONS
@@ -12,7 +11,6 @@ from moorage.keystone import offline as keystone
 from moorage.openstack.pods import REQUIRED
 from moorage.runtime.manifests.offline import lint
 
-EXAMPLES = Path(__file__).parents[2] / "examples"
 TERM = {"labelSelector": {"matchLabels": {"app": "x"}}, "topologyKey": "zone"}
 NODES = {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "zone", "operator": "Exists"}]}]}}
 PLACEMENT = {

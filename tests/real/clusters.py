@@ -14,13 +14,14 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from tests.examples import EXAMPLES
 from tests.real.certificates import Authority
 from tests.real.process import Command, poll
 
 from moorage.demo.servers.ports import free_address, free_port, holds
 from moorage.demo.servers.suite import Suite
 
-SERVERS = Path(__file__).parents[2] / "examples" / "production"
+SERVERS = EXAMPLES / "production"
 DEBIAN_13 = Suite("trixie", ("galera-4", "mariadb-backup", "mariadb-server", "memcached", "procps", "rabbitmq-server"))
 RABBITMQ_4_3 = Suite("forky", ("procps", "rabbitmq-server"))
 DATABASE_SERVICE = "galera.openstack.svc.cluster.local"

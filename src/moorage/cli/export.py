@@ -36,6 +36,7 @@ LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rho
     multiple=True,
     help="A file or folder of the deployment's current configuration, to check for conflicts. Repeatable.",
 )
+@click.option("--new-cloud", is_flag=True, help="Export without --current, for a cloud that has no backends yet.")
 @click.option(
     "--accept",
     type=click.Choice([reason.value for reason in Reason]),
@@ -52,12 +53,13 @@ def command(
     document: tuple[str, ...],
     output: Output,
     current: tuple[Path, ...],
+    new_cloud: bool,
     accept: tuple[str, ...],
 ) -> None:
     """Write the files that attach backends to an existing cloud.
 
     Needs no server. PATHS hold CinderBackends, or an ExternalKeystone with its LDAP, OIDC and SAML backends, and the
-    Secrets that the backends name. Prints what to do with each file.
+    Secrets that the backends name. Prints what to do with each file. The files are compared with --current first.
 
     Identity backends also give Horizon's login settings. For a Keystone that Moorage deploys, these are the only
     output.
@@ -68,11 +70,13 @@ def command(
     The layout kolla-native instead writes everything straight into kolla-ansible's configuration folder OUT, and
     overwrites none of your files.
 
-    Example:  moorage export cloud --out /tmp/exported --layout kolla-ansible
+    Example:  moorage export cloud --out /tmp/exported --layout kolla-ansible --current /etc/kolla
     """
     from moorage.app.export.run import export_files
 
-    result = export_files(all_paths(filenames, paths), out, layout, document, current=current, accepted=accept)
+    result = export_files(
+        all_paths(filenames, paths), out, layout, document, current=current, accepted=accept, is_new_cloud=new_cloud
+    )
     problems = [
         *map(str, result.notes),
         *(f"{item.kind} {item.namespace}/{item.name}: warning: {item.message}" for item in result.warnings),

@@ -6,6 +6,7 @@ import base64
 from collections.abc import Iterable
 
 from .meta import JsonObject
+from .unfilled import MARKER
 
 
 def decode_value(encoded: str | None) -> bytes | None:
@@ -60,4 +61,6 @@ def secret_text(secret: JsonObject | None, name: str, key: str) -> str:
         raise SecretFault(f'Secret "{name}" has no "{key}", or an empty one', missing=True)
     if any(ord(char) < 32 or ord(char) == 127 for char in text):
         raise SecretFault(f'Secret "{name}", key "{key}": holds a control character')
+    if MARKER.fullmatch(text):  # kubectl applies it, and as a password it would be public
+        raise SecretFault(f'Secret "{name}", key "{key}": is still a placeholder; replace it with a value of your own')
     return text

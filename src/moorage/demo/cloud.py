@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import json
 from collections.abc import Callable, Iterator
 
 from moorage.app.connection.cluster import kind_named, resource_of
@@ -11,7 +12,7 @@ from moorage.app.wait.watch import until
 from moorage.core.errors import ExternalError
 from moorage.core.meta import JsonObject, Key, ResourceType, status_of
 from moorage.demo.console import Console
-from moorage.demo.example_files import example
+from moorage.demo.example_files import example, with_passwords
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.runtime.manifests import files as manifest_files
@@ -23,7 +24,8 @@ TIMEOUT = 240
 
 
 def read_example(*names: str) -> list[JsonObject]:
-    return [manifest.object for manifest in manifest_files.read([str(example(name)) for name in names])]
+    manifests = manifest_files.read([str(example(name)) for name in names])
+    return [json.loads(with_passwords(json.dumps(manifest.object))) for manifest in manifests]
 
 
 def condition(obj: JsonObject, type_: str, status: str = "True") -> bool:

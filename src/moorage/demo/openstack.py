@@ -9,7 +9,7 @@ import aiohttp
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject
 
-ADMIN_PASSWORD = "change-me-please"  # noqa: S105 - of the examples
+ADMIN_PASSWORD = "change-me-please"  # noqa: S105 - see example_files
 ADMIN_PROJECT: JsonObject = {"project": {"name": "admin", "domain": {"id": "default"}}}
 
 

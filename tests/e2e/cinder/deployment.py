@@ -14,6 +14,7 @@ from tests.e2e.cinder.ceph_releases import DEFAULT
 from tests.e2e.cloud import Cloud, cloud, condition, holds
 from tests.e2e.example import QUICK
 from tests.e2e.one_machine.machine import Machine, machine
+from tests.examples import EXAMPLES
 from tests.real.mariadb import CLIENT
 from tests.real.volumes import VolumeClient
 
@@ -25,7 +26,6 @@ from moorage.demo.servers.ceph import Ceph
 from moorage.kube import resources
 from moorage.runtime.projection import rolled_out
 
-EXAMPLES = Path(__file__).parents[3] / "examples"
 CINDER, BACKEND = CINDER_KIND.resource, BACKEND_KIND.resource
 NFS_SERVER = "localhost"
 EXPORTS = ("a", "b", "locked", "backups")

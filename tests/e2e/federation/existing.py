@@ -111,7 +111,7 @@ def _install_from_secret(cloud: ExistingCloud, secret: JsonObject) -> None:
 def install_from_export(cloud: ExistingCloud, documents: Sequence[JsonObject], *options: str) -> None:
     source, out = cloud.folder / "manifests.yaml", cloud.folder / "exported"
     source.write_text(yaml.safe_dump_all(documents))
-    argv = [sys.executable, "-m", "moorage.cli", "export", str(source), "--out", str(out), *options]
+    argv = [sys.executable, "-m", "moorage.cli", "export", str(source), "--out", str(out), "--new-cloud", *options]
     result = subprocess.run(argv, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
     for tree in out.glob("**/etc/keystone"):

@@ -9,12 +9,12 @@ from typing import Any
 
 import yaml
 from tests.e2e.federation.federated_keystone import ACME, BETA, CORP
+from tests.examples import EXAMPLES
 from tests.fakes.idp import FakeIdp
 from tests.fakes.idp.oidc import discovery
 
 from moorage.core.meta import JsonObject
 
-EXAMPLES = Path(__file__).parents[3] / "examples"
 OIDC, SAML = EXAMPLES / "keystone-oidc", EXAMPLES / "keystone-saml"
 ENDPOINTS = {
     "authorizationEndpoint": "authorization_endpoint",

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import yaml
 from tests.e2e.nfs.vm import SHARED, VirtualMachine
+from tests.examples import EXAMPLES
 from tests.real.process import poll
 
 from moorage.core.meta import JsonObject
@@ -24,7 +25,6 @@ from moorage.node.images.rootfs import RootFs
 from moorage.node.pods.environment import PodContext, command, environment
 from moorage.node.pods.volumes import PodVolumes
 
-EXAMPLES = Path(__file__).parents[3] / "examples"
 POD_IP = "127.0.0.1"
 LIMIT = 150
 """Seconds that a change may take to show, on an emulated processor."""
