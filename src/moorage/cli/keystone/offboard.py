@@ -34,7 +34,8 @@ def command(
 
     USER is a name or an ID. The command lists roles, credentials, trusts and grants, and the stacks and workloads that
     depend on them. After confirmation it disables the user, and checks the result. It deletes the access that would
-    still work, or that a later directory user of the same name would inherit. It exits with status 1 if anything could not be read or revoked. It needs an administrator, and no cluster.
+    still work, or that a later directory user of the same name would inherit. It exits with status 1 if anything could
+    not be read or revoked. It needs an administrator, and no cluster.
 
     Example:  moorage keystone offboard alice --domain corp --dry-run
     """

@@ -30,7 +30,7 @@ def action_for(account: Account, access: Access) -> Action:
     if account.source is Source.DIRECTORY and access.kind is Kind.GROUP_ROLE:
         return Action.MANUAL if account.enabled else Action.SUSPEND
 
-    # A new directory entry with the same ID would inherit whatever is left, and a disabled entry is usually deleted later.
+    # A new directory entry with the same ID would inherit whatever is left. Most disabled entries are deleted later.
     if account.source in (Source.DIRECTORY, Source.MISSING):
         return Action.DELETE
 

@@ -47,7 +47,7 @@ def check_job(
     """Build a Job that completes only if the service may use its database.
 
     Args:
-        settings: the script's `consent`, `table`, `migrations` and `hadData`, and anything else that should rerun the Job.
+        settings: the script's `consent`, `table`, `migrations` and `hadData`, and any other input of the Job.
     """
     settings = {**settings, "database": database_identity(instance.database), "report": "/dev/termination-log"}
     template = manage_template(instance, pods, [*volumes, TMP], ())
