@@ -669,7 +669,8 @@ spec:
                                 enum:
                                 - ephemeral
                                 - local
-                                description: Whether the user is shadowed or must exist.
+                                description: Whether the user is shadowed or must exist. A rule for local users of the Default
+                                  domain must list them.
                           group:
                             type: object
                             description: One local group.
@@ -716,8 +717,8 @@ spec:
                                   maxLength: 64
                                 domain:
                                   type: object
-                                  description: Domain of the project. Setting it on any project selects Keystone's mapping
-                                    schema 2.0.
+                                  description: Domain of the project. It needs mapping schema 2.0 or later, which is then
+                                    the default.
                                   properties:
                                     id:
                                       type: string
@@ -745,7 +746,8 @@ spec:
                                   x-kubernetes-list-type: atomic
                               required:
                               - name
-                            description: Projects of the user. Their roles are permanent unless mappingSchemaVersion is 3.0.
+                            description: Projects of the user. With roles here, mappingSchemaVersion defaults to 3.0, so that
+                              a login removes the roles that it no longer grants.
                             maxItems: 16
                             x-kubernetes-list-type: atomic
                           projectsJSON:
@@ -833,8 +835,9 @@ spec:
                 - '2.0'
                 - '3.0'
                 description: Schema version of the mapping, in quotes. With 3.0, which needs Keystone 29, each login removes
-                  the user's direct project roles that the rules do not grant, even those assigned by hand. When unset, an
-                  adopted mapping keeps its version, and 3.0 stays once it is in use.
+                  the user's direct project roles that the rules do not grant, even those assigned by hand. The default is
+                  3.0 if a rule gives roles through projects. Otherwise an adopted mapping keeps its version, and 3.0 stays
+                  once it is in use.
               groups:
                 type: array
                 items:

@@ -52,10 +52,8 @@ def test_lint_accepts(moorage, name):
     assert "0 errors, 0 warnings" in done.stdout + done.stderr
 
 
-def test_lint_only_warns_that_project_roles_are_permanent(moorage):
-    done = moorage("lint", INPUTS / "mapping-schema-2.yaml")
-    assert "0 errors, 1 warning" in done.stdout
-    assert "are permanent" in done.stdout
+def test_lint_admits_a_project_in_another_domain(moorage):
+    assert "0 errors, 0 warnings" in moorage("lint", INPUTS / "mapping-schema-2.yaml").stdout
 
 
 @pytest.mark.parametrize(
@@ -229,6 +227,22 @@ def test_import_keeps_the_schema_version(moorage, tmp_path, version):
 
     [spec] = (item["spec"] for item in yaml.safe_load_all((tmp_path / "corp.yaml").read_text()) if "spec" in item)
     assert (done.returncode, spec["mappingSchemaVersion"]) == (0, version)
+
+
+def test_import_states_the_lines_that_keep_a_clouds_behaviour(moorage, tmp_path):
+    local = [
+        {"user": {"name": "{0}"}, "projects": [{"name": "lab", "roles": [{"name": "member"}]}]},
+        {"groups": "{1}", "domain": {"name": "Default"}},
+    ]
+    (tmp_path / "m.json").write_text(
+        json.dumps([{"remote": [{"type": "OIDC-sub"}, {"type": "OIDC-groups"}], "local": local}])
+    )
+
+    done = moorage("keystone", "import", "m.json", "--domain", "corp")
+
+    [spec] = (item["spec"] for item in yaml.safe_load_all((tmp_path / "corp.yaml").read_text()) if "spec" in item)
+    assert (done.returncode, spec["mappingSchemaVersion"]) == (0, "1.0")
+    assert [entry.get("whitelist") for entry in spec["mappings"][0]["remote"]] == [None, ["^.*$"]]
 
 
 def test_imported_projects_json_grants_the_claimed_projects(moorage, predict, tmp_path):

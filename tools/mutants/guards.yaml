@@ -51,6 +51,12 @@ moorage/app/wait/obstacles.py:
   functions: [_names_other_provider]
 moorage/keystone/backend/settings/mappings/omissions.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
+moorage/keystone/mapping/dangers.py:
+  tests: [tests/keystone/backend/settings/test_open_claims.py, tests/keystone/audit/test_checks.py]
+moorage/keystone/backend/settings/mappings/open_claims.py:
+  tests: [tests/keystone/backend/settings/test_open_claims.py]
+moorage/keystone/backend/settings/mappings/schema_version.py:
+  tests: [tests/keystone/backend/settings/test_schema_version.py]
 moorage/keystone/backend/settings/compare/lost_lines.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
 moorage/keystone/backend/rollout/removals.py:

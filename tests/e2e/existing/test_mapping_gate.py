@@ -31,6 +31,7 @@ def declare(site, *roles, force=""):
     backend = clouds.oidc(roles=(), issuer=ISSUER, endpoints=ENDPOINTS)
     backend["metadata"]["annotations"] = {ADOPT: "true", FORCE_ROLLOUT: force}
     backend["spec"]["domain"]["mode"] = "Adopt"
+    backend["spec"]["mappingSchemaVersion"] = "1.0"  # Keystone 25 has no schema 3.0
     backend["spec"]["mappings"] = [{"remote": [{"type": "OIDC-email"}], "local": [local]}]
 
     documents = [*clouds.prerequisites(site.cloud.url, "API"), backend]

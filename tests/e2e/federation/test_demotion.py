@@ -43,7 +43,7 @@ def granting(role, project="lab"):
 
 
 def backend_of(provider, *rules):
-    spec = {"mappings": [EVERYONE, *rules], "groups": None}
+    spec = {"mappings": [EVERYONE, *rules], "groups": None, "mappingSchemaVersion": "1.0"}
     return merge_patch(adopting(oidc(provider.name, protocolID="mapped")), {"spec": spec})
 
 

@@ -11,7 +11,8 @@ async def adopt_with(env, version, mappings=None):
     populate(env.cloud, "OIDC")
     env.cloud.federated.mappings["corp-mapping"] |= {"schema_version": version, "rules": mappings}
 
-    await adopt(env, "OIDC", mappings=mappings)
+    has_projects = any("projects" in local for rule in mappings for local in rule["local"])
+    await adopt(env, "OIDC", mappings=mappings, mappingSchemaVersion=version if has_projects else None)
     assert in_effect(env)["id"] == "corp-mapping"
 
 

@@ -16,7 +16,7 @@ async def test_edits_keep_the_version(env, version, with_domain):
     env.cloud.federated.default_schema = "3.0" if version == "1.0" else "1.0"
     await adopt_with(env, version)
 
-    await edit(env, mappings=with_project(PROJECT | {"domain": {"name": "corp"}}))
+    await edit(env, mappings=with_project({"name": "lab", "domain": {"name": "corp"}}))
     assert (in_effect(env)["id"], in_effect(env)["schema_version"]) == (OWN, with_domain)
 
     await edit(env, **NARROWER["OIDC"])
@@ -39,6 +39,7 @@ async def test_version_raised_by_hand_survives_a_reverted_edit(env):
     in_effect(env)["schema_version"] = "3.0"
 
     await edit(env, mappings=rules())
+    await env.follow_advice(FORCE_ROLLOUT)  # the revert omits a condition
 
     assert in_effect(env)["schema_version"] == "3.0"
     assert "narrow" not in repr(in_effect(env))

@@ -176,3 +176,62 @@ async def test_hold_survives_a_crash_after_the_rules_change(env, found, writes):
     await env.converge()
 
     assert (version(env), "reader" in repr(in_effect(env))) == ("1.0", True)
+
+
+async def test_default_waits_for_hand_made_roles_and_names_the_line(env, found):
+    found.assign("corp", "bob", "reader", "lab")
+
+    await edit(env, mappingSchemaVersion=None)
+    assert (version(env), (await held(env))["cause"]) == ("1.0", "RemovesAssignments")
+    assert 'mappingSchemaVersion: "1.0"' in (await held(env))["message"]
+
+    found.user_assignments.pop()
+    await env.converge()
+    assert (version(env), await env.reason("Ready")) == ("3.0", "AllReady")
+
+
+async def test_default_keeps_running_projects_on_an_older_keystone(env, found):
+    found.schemas.remove("3.0")
+
+    await edit(env, mappingSchemaVersion=None, mappings=NARROWER)
+
+    assert (version(env), await env.reason("MappingsReady")) == ("1.0", "MappingSchemaUnsupported")
+    assert in_effect(env)["rules"][0]["local"][0]["projects"] == [PROJECT]
+
+
+@pytest.mark.parametrize("has_schema_3", [True, False])
+async def test_new_projects_never_give_permanent_roles_by_default(env, has_schema_3):
+    if not has_schema_3:
+        env.cloud.federated.schemas.remove("3.0")
+    env.cloud.redirect = LOGIN_PAGE
+    await env.add_keystone()
+
+    await env.add_oidc("corp", mappings=with_project(PROJECT))
+    await env.converge()
+
+    expected = ("3.0", "MappingsApplied") if has_schema_3 else ("1.0", "MappingSchemaUnsupported")
+    assert (version(env), await env.reason("MappingsReady")) == expected
+    assert ("lab" in repr(in_effect(env))) is has_schema_3
+
+    await edit(env, mappingSchemaVersion="1.0")
+    assert ("lab" in repr(in_effect(env)), await env.reason("Ready")) == (True, "AllReady")
+
+
+async def test_adoption_without_a_version_does_not_start_to_remove_roles(env):
+    await env.add_keystone()
+    populate(env.cloud, "OIDC")
+    in_effect(env).update(schema_version="1.0", rules=with_project(PROJECT))
+    before = objects(env.cloud)
+
+    await adopt(env, "OIDC", mappings=with_project(PROJECT))
+
+    assert (objects(env.cloud), (await held(env))["fields"]) == (before, ["spec.mappingSchemaVersion"])
+
+
+async def test_default_moves_no_project_to_another_domain(env):
+    env.cloud.add("shared")
+    await adopt_with(env, "1.0", with_project(PROJECT, groups="staff", domain={"name": "shared"}))
+
+    await edit(env, mappingSchemaVersion=None)
+
+    assert (version(env), (await held(env))["cause"]) == ("1.0", "RemovesAssignments")

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.references import Reference, references_in
+from moorage.keystone.mapping.rules import value_entries
 from moorage.keystone.mapping.schema import fault
 
 from .snapshot import Collection, GroupRef, Snapshot
@@ -17,7 +18,6 @@ _REQUEST_VARIABLE: Final = re.compile(
     r"HTTP_.*|REMOTE_(ADDR|HOST|PORT)|(REQUEST|QUERY|PATH|SCRIPT|SERVER|CONTENT)_[A-Z_]+"
 )
 """Variables that a request has without any login. X-Forwarded-For can even set REMOTE_ADDR."""
-_ONLY_PLACEHOLDER: Final = re.compile(r"\{([0-9]{0,4})\}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Rule:
     @property
     def sources(self) -> list[JsonObject]:
         """The remote entries that give the placeholders their values."""
-        return [entry for entry in self.remote if "any_one_of" not in entry and "not_any_of" not in entry]
+        return value_entries(self.to_wire())
 
     @property
     def needs_no_login(self) -> bool:
@@ -46,13 +46,6 @@ class Rule:
 
     def to_wire(self) -> JsonObject:
         return {"remote": self.remote, "local": self.local}
-
-    def source_of(self, text: str) -> JsonObject | None:
-        """Return the remote entry that supplies the whole text, if the text is one placeholder."""
-        found = _ONLY_PLACEHOLDER.fullmatch(text)
-        if not found or (index := int(found[1] or 0)) >= len(self.sources):
-            return None
-        return self.sources[index]
 
     def texts(self) -> Iterator[str]:
         """Yield the strings in which Keystone substitutes placeholders."""

@@ -88,8 +88,8 @@ def _grants(local: JsonObject, held: DirectRole) -> Iterator[JsonObject]:
         yield {PROJECTS_JSON: local[PROJECTS_JSON]}
 
     for project in local.get("projects", ()):
-        if _can_become(project["name"], held.target.name) and _can_name(project["domain"], held.domain):
-            roles = (role for role in project["roles"] if _can_become(role["name"], held.role.name))
+        if can_become(project["name"], held.target.name) and _can_name(project["domain"], held.domain):
+            roles = (role for role in project["roles"] if can_become(role["name"], held.role.name))
             yield from ({"projects": [{"name": project["name"], "roles": [role]}]} for role in roles)
 
 
@@ -132,11 +132,11 @@ def _user_domains(rules: Sequence[JsonObject]) -> Iterator[JsonObject]:
 
 def _can_name(reference: JsonObject, domain: Named) -> bool:
     if "id" in reference:
-        return _can_become(reference["id"], domain.id)
-    return _can_become(reference.get("name", ""), domain.name)
+        return can_become(reference["id"], domain.id)
+    return can_become(reference.get("name", ""), domain.name)
 
 
-def _can_become(template: str, value: str) -> bool:
+def can_become(template: str, value: str) -> bool:
     """Whether a template can produce this value.
 
     A placeholder stands for any text. Names ignore case, as they do in MySQL.

@@ -18,6 +18,8 @@ PROJECTS_JSON: Final = "projects_json"
 SCHEMA_1: Final = "1.0"
 SCHEMA_2: Final = "2.0"
 """The attribute mapping schema that allows a domain for each project."""
+SCHEMA_3: Final = "3.0"
+"""The schema with which a login removes the project roles that it does not grant."""
 
 
 class Schema(NamedTuple):
@@ -25,10 +27,12 @@ class Schema(NamedTuple):
 
     Args:
         users_follow_entry: the mapping relies on the default of schema 2.0 for a user's domain.
+        withholds_projects: the rules' projects are left out, because Keystone would never remove their roles.
     """
 
     version: str = ""
     users_follow_entry: bool = False
+    withholds_projects: bool = False
 
 
 NO_SCHEMA: Final = Schema()
@@ -47,6 +51,9 @@ def keystone_rules(
     ]
     if domain and not revokes_roles(kept.version):
         _drop_projects_json(rules)
+    if kept.withholds_projects:
+        for local in filter(sets_projects, (local for rule in rules for local in rule["local"])):
+            local["projects"] = []
     if domain and honors_domains(version_for(rules, kept)):
         for rule in rules:
             user_domain = rule["local"][-1].get("domain") if kept.users_follow_entry else None
@@ -80,6 +87,17 @@ def _drop_projects_json(rules: Sequence[JsonObject]) -> None:
 
 def sets_projects(local: JsonObject) -> bool:
     return "projects" in local or PROJECTS_JSON in local
+
+
+def grants_project_roles(rules: Sequence[JsonObject]) -> bool:
+    entries = [local for rule in rules for local in rule["local"]]
+    has_roles = any(project.get("roles") for local in entries for project in local.get("projects", ()))
+    return has_roles or any(PROJECTS_JSON in local for local in entries)
+
+
+def value_entries(rule: JsonObject) -> list[JsonObject]:
+    """Return the remote entries that fill a rule's placeholders, in order."""
+    return [item for item in rule.get("remote") or () if not item.keys() & {"any_one_of", "not_any_of"}]
 
 
 def needs_schema_2(rules: Sequence[JsonObject]) -> bool:

@@ -249,8 +249,9 @@ class Spec(Model):
     mapping_schema_version: Literal["1.0", "2.0", "3.0"] | None = field(
         None,
         doc="Schema version of the mapping, in quotes. With 3.0, which needs Keystone 29, each login removes the user's"
-        " direct project roles that the rules do not grant, even those assigned by hand. When unset, an adopted"
-        " mapping keeps its version, and 3.0 stays once it is in use.",
+        " direct project roles that the rules do not grant, even those assigned by hand. The default is 3.0 if a"
+        " rule gives roles through projects. Otherwise an adopted mapping keeps its version, and 3.0 stays once it is"
+        " in use.",
     )
     groups: tuple[FederationGroup, ...] | None = field(
         None,

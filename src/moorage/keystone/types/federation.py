@@ -345,7 +345,10 @@ class MappingUser(Model):
     )
     email: str | None = field(None, doc="Mail address of the user.", max_length=256)
     domain: MappingDomain | None = field(None, doc="Domain of the user.")
-    type: Literal["ephemeral", "local"] | None = field(None, doc="Whether the user is shadowed or must exist.")
+    type: Literal["ephemeral", "local"] | None = field(
+        None,
+        doc="Whether the user is shadowed or must exist. A rule for local users of the Default domain must list them.",
+    )
 
 
 class MappingGroup(Model):
@@ -367,7 +370,7 @@ class MappingProject(Model):
 
     name: str = field(doc="Name of the project.", min_length=1, max_length=64)
     domain: MappingDomain | None = field(
-        None, doc="Domain of the project. Setting it on any project selects Keystone's mapping schema 2.0."
+        None, doc="Domain of the project. It needs mapping schema 2.0 or later, which is then the default."
     )
     roles: tuple[MappingRole, ...] | None = field(
         None, doc="Roles of the user there.", max_items=16, list_type="atomic"
@@ -390,7 +393,8 @@ class MappingLocal(Model):
     )
     projects: tuple[MappingProject, ...] | None = field(
         None,
-        doc="Projects of the user. Their roles are permanent unless mappingSchemaVersion is 3.0.",
+        doc="Projects of the user. With roles here, mappingSchemaVersion defaults to 3.0, so that a login removes"
+        " the roles that it no longer grants.",
         max_items=16,
         list_type="atomic",
     )

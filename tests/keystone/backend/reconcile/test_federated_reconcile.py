@@ -680,6 +680,13 @@ async def test_a_remote_id_stays_until_a_long_issuer_is_rolled_out(env: Harness)
     assert env.stub.federated.providers["acme"]["remote_ids"] == [ISSUER]
 
 
+async def test_stored_rule_for_any_local_user_keeps_running_and_is_reported(env: Harness) -> None:
+    user = {"name": "{0}", "type": "local", "domain": {"name": "Default"}}
+    stored = await attached(env, mappings=[{**RULES[0], "local": [{"user": user}]}])
+
+    assert "spec.mappings[0].local[0].user.name" in condition_message(stored, "MappingsReady")
+
+
 async def test_only_a_project_domain_selects_mapping_schema_2(env: Harness) -> None:
     await attached(env)
     assert env.stub.federated.mappings["acme-mapping"]["schema_version"] == "1.0"

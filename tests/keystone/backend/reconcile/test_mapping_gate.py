@@ -133,7 +133,7 @@ async def test_removals_do_not_wait(env):
     assert await declare(env, rule(env, "mallory", **project("membr")), groups=[OWN])
 
     [kept] = in_effect(env)
-    assert kept["local"][0]["projects"] == project("member")["projects"]
+    assert kept["local"][0]["projects"] == [item | {"domain": OWN} for item in project("member")["projects"]]
     assert "mallory" in repr(kept["remote"])
     assert not env.cloud.federated.granted()
 

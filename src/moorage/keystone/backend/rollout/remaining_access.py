@@ -9,12 +9,11 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.assignments import assignments_of
-from moorage.keystone.backend.settings.compare.edits import value_entries
 from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
 from moorage.keystone.backend.settings.compare.fields import changed_fields
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
 from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX
-from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.mapping.rules import keystone_rules, value_entries
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
 from .identity_gate import accepted_backend, gate, with_restored_rules

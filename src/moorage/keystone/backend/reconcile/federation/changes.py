@@ -13,6 +13,7 @@ from moorage.keystone.backend.settings.assignments import Assignment
 from moorage.keystone.backend.settings.compare.edits import id_source
 from moorage.keystone.backend.settings.compare.effects import Effect, of_mappings, of_rules
 from moorage.keystone.backend.settings.federation import remote_id_variables
+from moorage.keystone.backend.settings.mappings.schema_version import declared_version
 from moorage.keystone.mapping.rules import SCHEMA_1
 from moorage.keystone.types.backend import Spec
 
@@ -79,13 +80,15 @@ def provider_changes(state: FederationState) -> Iterator[Edit]:
 
 def _schema_changes(state: FederationState) -> Iterator[Edit]:
     current = state.objects.original if state.objects else None
-    declared = state.served.spec.mapping_schema_version
-    if current is None or declared is None:
+    declared = declared_version(state.served.spec)
+    if current is None or not declared:
         return
 
     old, new = ({"rules": current.rules, "schema_version": version} for version in (current.version, declared))
     if effects := of_mappings(old, new, state.domain_name):
-        yield Edit("spec.mappingSchemaVersion", current.version or SCHEMA_1, declared, may(*effects))
+        in_use = current.version or SCHEMA_1
+        effect = f'{may(*effects)}; to keep the version, write mappingSchemaVersion: "{in_use}"'
+        yield Edit("spec.mappingSchemaVersion", in_use, declared, effect)
 
 
 def _attribute_changes(spec: Spec, attribute: str) -> Iterator[Edit]:

@@ -17,6 +17,8 @@ from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, RuleResult, Rul
 from moorage.keystone.backend.settings.causes import REMOVES_ASSIGNMENTS, outcome_of, stored_hold
 from moorage.keystone.backend.settings.federation.desired import why_no_rules
 from moorage.keystone.backend.settings.federation.objects import SchemaRefusal
+from moorage.keystone.backend.settings.mappings.schema_version import defaults_to_schema_3, permanent_roles_line
+from moorage.keystone.mapping.rules import grants_project_roles
 
 from .adoption import provider_is_adopted
 from .applied import covers
@@ -115,9 +117,13 @@ def schema_is_current(state: FederationState) -> RuleResult:
     if not isinstance(obstacle, SchemaRefusal):
         return outcome_of(obstacle, after=_SCHEMA_POLL)
 
+    spec = state.served.spec
+    is_withheld = defaults_to_schema_3(spec) and not grants_project_roles(state.desired_objects.rules)
+    effect = "without their projects, whose roles would be permanent" if is_withheld else "without it"
     message = (
         f"mapping schema 3.0 needs Keystone 29 (2026.1) or later, and this one did not accept it ({obstacle.why})."
-        " The rules apply without it, so logins remove no roles. Upgrade Keystone, or remove spec.mappingSchemaVersion"
+        f" The rules apply {effect}. Upgrade Keystone, or accept that logins remove no roles by writing"
+        f" {permanent_roles_line(spec)}"
     )
     return Waiting("MappingSchemaUnsupported", message, after=_SCHEMA_POLL)
 

@@ -58,7 +58,8 @@ def difference(state: FederationState) -> str:
 
     version = required_version(state.served.spec)
     if version and mapping.version and version != mapping.version:
-        return f"mapping {mapping.id} has schema {mapping.version} instead of {version}"
+        line = f'to keep it, write mappingSchemaVersion: "{mapping.version}"'
+        return f"mapping {mapping.id} has schema {mapping.version} instead of {version} ({line})"
 
     return ""
 

@@ -8,6 +8,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.settings.compare import conflicts
 from moorage.keystone.backend.settings.federation.sidecar import METADATA_SUFFIX
+from moorage.keystone.backend.settings.mappings import open_claims
 from moorage.keystone.backend.settings.reference import BY_KEYSTONE, keystone_id
 from moorage.keystone.backend.settings.render_inputs import Document, RenderInputs
 from moorage.keystone.backend.settings.saml.variant import pair_secret
@@ -49,7 +50,11 @@ def _certificate_expiry(backend: KeystoneIdentityBackend, inputs: RenderInputs) 
 
 
 def _cautions(ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: JsonObject) -> tuple[str, ...]:
-    """Repeat admission's warnings about mappings, including those caused by backends added later."""
+    """Repeat admission's warnings about mappings, and the errors that a stored rule is spared.
+
+    The warnings include those caused by backends added later.
+    """
     attached = ctx.cache.list(KIND.resource, index=BY_KEYSTONE, value=keystone_id(obj))
     found = conflicts.check(backend, conflicts.others(obj, attached))
-    return tuple(item for item in found if isinstance(item, str) and item.startswith("spec.mappings"))
+    warnings = (item for item in found if isinstance(item, str) and item.startswith("spec.mappings"))
+    return (*(f"{error.path}: {error.detail}" for error in open_claims.refusals(backend.spec)), *warnings)

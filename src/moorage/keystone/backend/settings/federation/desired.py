@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.settings import markers
+from moorage.keystone.backend.settings.mappings.schema_version import declared_version
 from moorage.keystone.mapping.rules import Schema, keystone_rules, revokes_roles, version_for
 from moorage.keystone.types.backend import AdoptedProvider, Applied, AppliedProvider, KeystoneIdentityBackend, Spec
 from moorage.keystone.types.federation import FederationGroup
@@ -85,7 +86,7 @@ def desired_objects_of(
 
 
 def declared_schema(spec: Spec) -> Schema:
-    return Schema(spec.mapping_schema_version or "")
+    return Schema(declared_version(spec))
 
 
 def rules_of(spec: Spec, adopted: AdoptedProvider | None = None, schema: Schema | None = None) -> list[JsonObject]:

@@ -2,20 +2,41 @@
 
 from __future__ import annotations
 
-from moorage.keystone.mapping.rules import Schema, has_user_without_domain, honors_domains, newest, revokes_roles
+from moorage.keystone.backend.settings.mappings.schema_version import declared_version, defaults_to_schema_3
+from moorage.keystone.mapping.rules import (
+    Schema,
+    grants_project_roles,
+    has_user_without_domain,
+    honors_domains,
+    newest,
+    revokes_roles,
+)
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.openstack.identity.federation import MappingRules, Protocol
 
-from .objects import FederationObjects
+from .objects import FederationObjects, SchemaRefusal
 
 
 def schema_of(backend: KeystoneIdentityBackend, objects: FederationObjects, protocol: Protocol | None) -> Schema:
     kept = _kept_schema(backend, objects, protocol)
     if objects.schema_obstacle:
-        return kept._replace(version=version_in_use(backend, objects, protocol))
+        version = version_in_use(backend, objects, protocol)
+        return kept._replace(version=version, withholds_projects=_withholds_projects(backend, objects))
     if backend.metadata.deletion_timestamp:  # a restore must not complete a held switch
         return kept
-    return kept._replace(version=backend.spec.mapping_schema_version or kept.version)
+    return kept._replace(version=declared_version(backend.spec) or kept.version)
+
+
+def _withholds_projects(backend: KeystoneIdentityBackend, objects: FederationObjects) -> bool:
+    """Whether a Keystone without schema 3.0 would start to grant permanent roles that no manifest has asked for.
+
+    A mapping that already grants such roles goes on doing so, or its users would be locked out.
+    """
+    if not isinstance(objects.schema_obstacle, SchemaRefusal) or not defaults_to_schema_3(backend.spec):
+        return False
+
+    existing = [*objects.mappings.values(), objects.original.rules if objects.original else ()]
+    return not any(map(grants_project_roles, existing))
 
 
 def version_in_use(backend: KeystoneIdentityBackend, objects: FederationObjects, protocol: Protocol | None) -> str:

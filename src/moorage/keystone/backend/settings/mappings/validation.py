@@ -12,7 +12,7 @@ from moorage.keystone.backend.settings.groups import check_record_size
 from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.regex_exponential import is_exponential
 from moorage.keystone.mapping.regex_polynomial import SLOW_DEGREE, degree
-from moorage.keystone.mapping.rules import LISTS, SCHEMA_1, keystone_rules, needs_schema_2, revokes_roles
+from moorage.keystone.mapping.rules import LISTS
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import (
     FederationGroup,
@@ -27,6 +27,7 @@ from moorage.schema.fielderror import FieldError, duplicate, invalid, required
 from moorage.schema.model import Model
 from moorage.schema.review import Finding
 
+from . import open_claims, schema_version
 from .warnings import find_warnings
 
 _REMOTE_TYPE: Final = re.compile(r"[A-Za-z0-9_-]+")
@@ -107,8 +108,13 @@ def patterns(spec: Spec) -> frozenset[str]:
     return frozenset(text for remote in entries for values in _lists(remote).values() for text in values)
 
 
-def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
-    """Validate spec.mappings and spec.groups. `stored` lists the regexes of the stored object."""
+def check(spec: Spec, stored: Collection[str] = (), major: int | None = None) -> Iterator[Finding]:
+    """Validate spec.mappings and spec.groups.
+
+    Args:
+        stored: the regexes of the stored object.
+        major: Keystone's release, if it is known.
+    """
     checker = _RegexChecker(stored)
     for index, rule in enumerate(spec.mappings or ()):
         yield from _check_rule(f"spec.mappings[{index}]", index, rule, checker)
@@ -125,17 +131,9 @@ def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
         names.add(group.name)
         yield from _check_group(f"spec.groups[{index}]", group)
     yield from check_record_size(spec)
-    yield from _check_schema(spec)
+    yield from schema_version.check(spec, major)
+    yield from open_claims.check(spec)
     yield from find_warnings(spec)
-
-
-def _check_schema(spec: Spec) -> Iterator[FieldError]:
-    path = "spec.mappingSchemaVersion"
-    version = spec.mapping_schema_version or ""
-    if not revokes_roles(version) and any(local.projects_json for rule in spec.mappings or () for local in rule.local):
-        yield invalid(path, version, 'a rule has projectsJSON, which needs "3.0"')
-    elif version == SCHEMA_1 and needs_schema_2(keystone_rules(spec.mappings)):
-        yield invalid(path, version, 'a project names its domain, which needs "2.0" or "3.0"')
 
 
 def _check_rule(path: str, number: int, rule: MappingRule, checker: _RegexChecker) -> Iterator[Finding]:

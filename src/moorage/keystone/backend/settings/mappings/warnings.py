@@ -10,9 +10,11 @@ from typing import Final
 from moorage.keystone.backend.settings.federation.native_claims import MELLON, OIDC, remote_id_key
 from moorage.keystone.mapping.engine import NAME_MARKER, name_refusal
 from moorage.keystone.mapping.matching import match_entry
-from moorage.keystone.mapping.rules import honors_domains, remote_entry, revokes_roles
+from moorage.keystone.mapping.rules import honors_domains, remote_entry
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule
+
+from .schema_version import declared_version, moved_projects, projects_in_groups_domain
 
 _HEADER_KEY: Final = re.compile(r"HTTP_[A-Za-z0-9_-]+")
 _ALWAYS_FORWARDED: Final = frozenset({"IDP", "NAME_ID"})
@@ -27,13 +29,6 @@ def find_warnings(spec: Spec) -> Iterator[str]:
     locals_ = [local for rule in spec.mappings for local in rule.local]
     if not any(local.user and (local.user.name or local.user.id) for local in locals_):
         yield "spec.mappings: no rule gives the user a name or an id, so nobody can log in"
-
-    grants_roles = any(project.roles for local in locals_ for project in local.projects or ())
-    if grants_roles and not revokes_roles(spec.mapping_schema_version or ""):
-        yield (
-            "spec.mappingSchemaVersion: without 3.0, roles from a rule's projects are permanent: users keep them after"
-            ' they stop matching the rule; set "3.0" (Keystone 29 or later), or grant the roles through spec.groups'
-        )
 
 
 def rule_warnings(path: str, spec: Spec, rule: MappingRule) -> Iterator[str]:
@@ -153,13 +148,13 @@ def _moved_projects(spec: Spec, local: MappingLocal) -> Iterator[str]:
 
     A domain that was meant for `groups` also applies to projects from schema 2.0 on.
     """
-    if not honors_domains(spec.mapping_schema_version or "") or local.groups is None or local.domain is None:
+    # Admission refuses the projects that the default version would move.
+    if not honors_domains(declared_version(spec)) or moved_projects(spec) or local.domain is None:
         return
 
     domain = local.domain.id or local.domain.name
-    for index, project in enumerate(local.projects or ()):
-        if project.domain is None and domain != spec.domain.name:
-            yield f"projects[{index}].domain: defaults to the groups' domain {domain}, not {spec.domain.name}; set it"
+    for index in projects_in_groups_domain(spec, local):
+        yield f"projects[{index}].domain: defaults to the groups' domain {domain}, not {spec.domain.name}; set it"
 
 
 def _is_missing(spec: Spec, name: str, domain: str | None) -> bool:

@@ -1,0 +1,58 @@
+"""Refuse the rules with which a provider's claim can reach the cloud's own accounts, groups or admin role."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from moorage.core.meta import JsonObject
+from moorage.keystone.backend.settings.assignments import assignments_of
+from moorage.keystone.mapping.dangers import Choice, Kind, open_choices, selects_users
+from moorage.keystone.mapping.references import references_in
+from moorage.keystone.mapping.rules import ANY_VALUE, keystone_rules
+from moorage.keystone.types.backend import Spec
+from moorage.keystone.types.federation import MappingLocal
+from moorage.schema.fielderror import FieldError, invalid
+from moorage.schema.review import Finding
+
+
+def check(spec: Spec) -> Iterator[Finding]:
+    for number, rule in enumerate(keystone_rules(spec.mappings)):
+        path = f"spec.mappings[{number}]"
+        yield from (_finding(path, choice) for choice in open_choices(rule) if choice.reaches_default_domain)
+
+        if _gives_admin(spec, rule) and not any(map(selects_users, rule["remote"])):
+            yield f"{path}.remote: no anyOneOf selects users, so every user of the provider gets the admin role"
+
+
+def refusals(spec: Spec) -> list[FieldError]:
+    """Return the errors that a new backend would get. A stored rule keeps running in spite of them."""
+    return [finding for finding in check(spec) if isinstance(finding, FieldError)]
+
+
+def _finding(rule_path: str, choice: Choice) -> Finding:
+    """Refuse a choice that nothing limits. A whitelist that keeps any group or role is explicit, so it only warns."""
+    path = f"{rule_path}.{choice.path}".replace("group_ids", MappingLocal.alias_of("group_ids"))
+    claim = choice.sources[0]["type"]
+
+    if choice.kind is Kind.USER:
+        fix = f"list the users in the rule's remote, as in {{type: {claim}, anyOneOf: [alice, bob]}}"
+    elif all("whitelist" in source for source in choice.sources):
+        return f"{path}: {choice.risk()}, because the whitelist of {claim} keeps any value"
+    else:
+        fix = (
+            f"list the allowed values, as in {{type: {claim}, whitelist: [staff]}}."
+            f' To allow all, write regex: true and whitelist: ["{ANY_VALUE}"]'
+        )
+    return invalid(path, choice.text, f"{choice.risk()}: {fix}")
+
+
+def _gives_admin(spec: Spec, rule: JsonObject) -> bool:
+    admin_groups = {item.group for item in assignments_of(spec) if item.role.lower() == "admin"}
+
+    for reference in references_in(rule["local"]):
+        is_own_group = reference.kind == "group" and reference.domain and reference.domain.name == spec.domain.name
+        if is_own_group and reference.name in admin_groups:
+            return True
+        if reference.kind == "role" and reference.name.lower() == "admin":
+            return True
+    return False
