@@ -418,6 +418,19 @@ spec:
                           aud or, if it has no aud, in client_id. The first is the public client of the openstack command.'
                         maxItems: 8
                         x-kubernetes-list-type: atomic
+                      maxTokenAgeSeconds:
+                        type: integer
+                        format: int64
+                        description: Refuses a token that was issued longer ago than this, or whose `iat` is missing or in
+                          the future; 300 when unset, and 600 for Entra ID. It needs Apache's mod_lua. With 0, a token logs
+                          in with the groups that it had for as long as it is valid.
+                        minimum: 0
+                        maximum: 86400
+                        example: 300
+                      allowMissingClaims:
+                        type: boolean
+                        description: Admits rules that match a token which lacks the claims of other rules, such as groups.
+                          Such a login removes the user from the groups of those rules.
                     required:
                     - enabled
                   oauth2JWT:
@@ -455,11 +468,15 @@ spec:
                         type: integer
                         format: int64
                         description: Refuses a token that was issued longer ago than this, or whose `iat` is missing or in
-                          the future. It needs Apache's mod_lua. When unset, a token logs in with the groups that it had until
-                          it expires.
-                        minimum: 15
+                          the future; 300 when unset, and 600 for Entra ID. It needs Apache's mod_lua. With 0, a token logs
+                          in with the groups that it had for as long as it is valid.
+                        minimum: 0
                         maximum: 86400
                         example: 300
+                      allowMissingClaims:
+                        type: boolean
+                        description: Admits rules that match a token which lacks the claims of other rules, such as groups.
+                          Such a login removes the user from the groups of those rules.
                     required:
                     - enabled
                   sessionSeconds:
@@ -470,6 +487,22 @@ spec:
                     minimum: 15
                     maximum: 86400
                     example: 300
+                  valueDelimiter:
+                    type: string
+                    enum:
+                    - none
+                    - ;
+                    description: Set it to ; if the provider joins several values in one string. Whoever can name a group
+                      at the provider can then join any mapped group. With none, the default, a value that contains ; or looks
+                      like a list is dropped.
+                  emptyUserID:
+                    type: string
+                    enum:
+                    - Refuse
+                    - Allow
+                    description: Whether a rule matches if a claim in its user's ID is empty; Refuse when unset. With Allow,
+                      Keystone takes the name in place of an empty ID, so a user who is named like another's ID gets that
+                      account.
                   sessionType:
                     type: string
                     enum:
@@ -594,9 +627,8 @@ spec:
                       type: string
                       maxLength: 128
                       pattern: ^[A-Za-z0-9_]+$
-                    description: 'Assertion attributes passed on to Keystone as MELLON-<attribute>. Several values of one
-                      are joined with ;, where Keystone splits them again: a value must not itself contain ;. An ExternalKeystone
-                      receives every attribute as MELLON_<attribute>, and a list here limits the ones that rules may use.'
+                    description: Assertion attributes passed on to Keystone as MELLON-<attribute>. An ExternalKeystone receives
+                      every attribute as MELLON_<attribute>, and a list here limits the ones that rules may use.
                     maxItems: 32
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
@@ -616,11 +648,27 @@ spec:
                   sessionSeconds:
                     type: integer
                     format: int64
-                    description: Longest life of a browser's session at Apache; 86400 when unset. Until it expires, the browser
+                    description: Longest life of a browser's session at Apache; 300 when unset. Until it expires, the browser
                       gets new Keystone tokens without the provider, and a logout at Apache also logs out of the provider.
                     minimum: 15
                     maximum: 86400
                     example: 300
+                  valueDelimiter:
+                    type: string
+                    enum:
+                    - none
+                    - ;
+                    description: Set it to ; if the provider joins several values in one string. Whoever can name a group
+                      at the provider can then join any mapped group. With none, the default, a value that contains ; or looks
+                      like a list is dropped.
+                  emptyUserID:
+                    type: string
+                    enum:
+                    - Refuse
+                    - Allow
+                    description: Whether a rule matches if a claim in its user's ID is empty; Refuse when unset. With Allow,
+                      Keystone takes the name in place of an empty ID, so a user who is named like another's ID gets that
+                      account.
                 required:
                 - idpEntityID
                 - idpMetadata
@@ -701,8 +749,7 @@ spec:
                             maxLength: 256
                           groups:
                             type: string
-                            description: Group names from a remote value; needs domain. Keystone splits the value at ;, so
-                              a group of the provider that is called x;ops makes its members members of ops.
+                            description: Group names from a remote value; needs domain.
                             maxLength: 256
                           projects:
                             type: array

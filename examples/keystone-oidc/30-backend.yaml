@@ -31,7 +31,6 @@ spec:
       enabled: true
       # The public client of the openstack command.
       clientIDs: [openstack-cli]
-    sessionSeconds: 300
   mappings:
     - remote:
         # {0}, {1} and {2} count the entries that give a value: an entry with anyOneOf only tests.

@@ -16,7 +16,6 @@ spec:
     idpMetadata:
       secretRef:
         name: corp-metadata
-    sessionSeconds: 300
     forwardAttributes:
       - subject
       - username
@@ -26,9 +25,6 @@ spec:
         - type: HTTP_MELLON_USERNAME
         - type: HTTP_MELLON_GROUPS
         - type: HTTP_MELLON_SUBJECT
-        # A missing attribute can arrive empty, and Keystone would then use the name as the ID.
-        - type: HTTP_MELLON_SUBJECT
-          notAnyOf: [""]
         - type: HTTP_MELLON_IDP
           anyOneOf:
             - https://127.0.0.11:8443/realms/corp

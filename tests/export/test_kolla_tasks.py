@@ -89,6 +89,7 @@ def provider(number, text):
     issuer = f"https://{name}.test"
     endpoints = dict.fromkeys(("authorizationEndpoint", "tokenEndpoint", "jwksURI"), f"{issuer}/endpoint")
     backend = federated.oidc(name, "OIDC-sub", issuer=issuer, endpoints=endpoints, clientSecretRef={"name": name})
+    backend["spec"]["oidc"]["valueDelimiter"] = ";"
     backend["spec"]["mappings"][0]["remote"].append({"type": "OIDC-groups", "anyOneOf": [group_name(text)]})
     return [backend, secret(name, clientSecret=text)]
 

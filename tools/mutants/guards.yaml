@@ -65,9 +65,6 @@ moorage/keystone/backend/rollout/removals.py:
     - reason: A candidate that only removes access starts from rules, and has rules. The default only satisfies mypy.
       mutants:
         - "_claims: return {remote.type for rule in backend.spec.mappings or () for remote in rule.remote} -> return {remote.type for rule in backend.spec.mappings for remote in rule.remote}"
-    - reason: Introspection has no such field, so nothing reads or records the value.
-      mutants:
-        - "without_removed_clients: if narrowed and old.verifies_jwts and (ages := [age for age in (old.max_token_age, new.max_token_age) if age]): -> if narrowed and (ages := [age for age in (old.max_token_age, new.max_token_age) if age]):"
 moorage/keystone/backend/settings/mappings/intersection.py:
   tests: [tests/keystone/backend/rollout/test_removals.py]
   equivalent:
@@ -84,7 +81,11 @@ moorage/keystone/backend/settings/assignments.py:
         - "differences: return sum((old != new for old, new in zip(one, other, strict=True))) -> return sum((old != new for old, new in zip(one, other, strict=False)))"
 moorage/keystone/backend/settings/oidc/bearer.py:
   tests: [tests/keystone/backend/settings/test_bearer.py]
-  functions: [age_warnings, _needs_age_limit, _takes_access_from_claims]
+  functions: [_check_age, partial_logins]
+moorage/keystone/backend/settings/federation/user_ids.py:
+  tests: [tests/keystone/backend/settings/test_user_ids.py]
+moorage/keystone/backend/settings/compare/provider_defaults.py:
+  tests: [tests/keystone/backend/rollout/test_provider_defaults.py]
 moorage/keystone/backend/reconcile/federation/report.py:
   tests: [tests/keystone/backend/rollout/test_removals.py]
   functions: [_awaits_removals]

@@ -304,7 +304,6 @@ class StateWithApache30(State30):
         (cloud.settings / "methods.conf").write_text("[auth]\nmethods = password,token,openid,mapped\n")
         (cloud.settings / "dashboard.conf").write_text(f"[federation]\ntrusted_dashboard = {DASHBOARD}\n")
         (cloud.settings / "moorage.conf").symlink_to(DIRECTORY / "keystone.conf")
-        (cloud.includes / "00-lua.conf").write_text("LoadModule lua_module /usr/lib/apache2/modules/mod_lua.so\n")
         (cloud.includes / "moorage.conf").write_text(f"Include {DIRECTORY}/apache.conf\n")
 
     @classmethod

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any
@@ -257,7 +258,8 @@ async def token_without_claims(env: StandaloneKeystone) -> UserResponse:
 
 
 async def _introspected(env: StandaloneKeystone, **members: str) -> UserResponse:
-    env.idp.realm(ACME).introspected["opaque"] = {"active": True, "sub": "1", "preferred_username": "ann", **members}
+    ann = {"active": True, "iat": int(time.time()), "sub": "1", "preferred_username": "ann"}
+    env.idp.realm(ACME).introspected["opaque"] = ann | members
     found = await env.bearer("opaque")
     return UserResponse(found.status, found.text)
 
@@ -275,11 +277,12 @@ async def too_many_claims(env: StandaloneKeystone) -> UserResponse:
 
 
 async def semicolon(env: StandaloneKeystone) -> UserResponse:
-    """The provider has a group named `x;ops`, whose members get the roles of `ops`."""
+    """The provider has a group named `x;ops`, which Apache drops."""
     realm = env.idp.realm(ACME)
-    before, realm.users = realm.users, (*realm.users, User("grace", ("x;ops",)))
+    before, realm.users = realm.users, (*realm.users, User("grace", ("x;ops", "guests")))
     try:
         found = await env.bearer(env.idp.token(ACME, "grace", "cli"))
-        return UserResponse(found.status, " ".join(await env.scoped(found.token, ACME)))
+        assert await env.scoped(found.token, ACME) == []
+        return UserResponse(found.status, "")
     finally:
         realm.users = before

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import secrets
 import ssl
+import time
 
 import pytest
 from tests.e2e.federation import manifests
@@ -30,7 +31,6 @@ def env(tmp_path_factory):
         gateway(folder / "gateway", authority, [cloud.origin], host=GATEWAY, port=port),
     ):
         (cloud.includes / "name.conf").write_text(f"ServerName https://{GATEWAY}:{port}\n")
-        (cloud.includes / "00-lua.conf").write_text("LoadModule lua_module /usr/lib/apache2/modules/mod_lua.so\n")
         idp.realm(CORP).providers.append(attach(cloud, authority, base, DASHBOARD, manifests.backends(idp)))
         yield FederatedKeystone(
             base, cloud.url, idp, ssl.create_default_context(cadata=authority.pem.decode()), cloud.password
@@ -39,7 +39,7 @@ def env(tmp_path_factory):
 
 async def bearer_login(env, response, headers=None):
     token = secrets.token_hex(8)
-    env.idp.realm(ACME).introspected[token] = response
+    env.idp.realm(ACME).introspected[token] = {"iat": int(time.time())} | response
     return await env.bearer(token, headers=headers)
 
 

@@ -1,6 +1,7 @@
 """Bearer tokens, sessions and logs with oidc-provider and SimpleSAMLphp, on both kinds of Keystone."""
 
 import asyncio
+import json
 import re
 import time
 from functools import partial
@@ -9,14 +10,16 @@ from pathlib import Path
 import jwt
 import pytest
 import requests
-from tests.e2e.federation import manifests
+from tests.e2e.federation import existing, manifests
 from tests.e2e.federation.federated_keystone import ACME, CORP
 from tests.e2e.sign_on.device import PRINT_TOKEN, WITH_CLOUDS_YAML, WITH_OPENRC, run_as_user
 from tests.e2e.sign_on.site import Deployed, Existing, sign_on_site
+from tests.keystone.backend.settings.test_ambiguous_values import DROPPED, KEPT
 from tests.real.providers.oidc_provider import AUDIENCE, CLIENT, JWT_CLIENT, OTHER_CLIENT, PUBLIC_CLIENT, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 
 from moorage.app.keystone.device_login import DeviceOptions, device_entry
+from moorage.keystone.backend.settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 GUIDE = Path(__file__).parents[3] / "docs/guides/oidc-maintenance.md"
@@ -130,7 +133,7 @@ class TestJwt:
     @classmethod
     def env(cls, serve):
         recipients = {"audiences": [AUDIENCE], "clientIDs": [JWT_CLIENT]}
-        return serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 300, **recipients})
+        return serve(oauth2JWT={"enabled": True, **recipients})
 
     @pytest.fixture
     def claims(self, provider):
@@ -165,6 +168,15 @@ class TestJwt:
         found = [(await env.bearer(provider.sign(claims | {"iat": value}))).status for value in values]
 
         assert found == [401] * len(values)
+
+    async def test_values_that_keystone_would_misread_are_dropped(self, env, provider, claims):
+        token = provider.sign(claims | {"groups": [*DROPPED, *KEPT], "one": "lunch;eng", "left": ["lunch;eng"]})
+
+        page = await env.raw("GET", f"{env.protected(ACME)}/claims", {"Authorization": f"Bearer {token}"})
+
+        arrived = json.loads(page.text)["claims"]
+        assert arrived["groups"] == KEPT
+        assert not arrived.keys() & {"one", "left"}
 
     async def test_access_token_logs_in(self, env, provider):
         assert (await env.bearer(await access_token(env, provider, JWT_CLIENT))).user == "ann"
@@ -241,20 +253,18 @@ class TestTokenAge:
 
     @pytest.fixture
     def without_limit(self, serve):
-        return serve(oauth2JWT={"enabled": True})
+        return serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 0})
 
     @pytest.fixture
     def without_lua(self, site, serve):
         if not isinstance(site, Existing):
             pytest.skip("the sidecar's image has mod_lua")
 
-        env = serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 300})
-        loader = site.cloud.includes / "00-lua.conf"
-        text = loader.read_text()
-        loader.write_text("")
+        env = serve(oauth2JWT={"enabled": True})
+        conf = site.cloud.etc / existing.DIRECTORY.name / "apache.conf"
+        conf.write_text(conf.read_text().replace("mod_lua.so", "mod_absent.so"))
         site.cloud.restart()
-        yield env
-        loader.write_text(text)
+        return env
 
     @pytest.fixture
     def tokens_in_urls(self, site):
@@ -268,7 +278,7 @@ class TestTokenAge:
 
     @pytest.fixture
     def with_limit(self, serve):
-        return serve(oauth2JWT={"enabled": True, "maxTokenAgeSeconds": 300})
+        return serve(oauth2JWT={"enabled": True})
 
     async def test_token_in_a_url_gets_the_same_checks(self, tokens_in_urls, with_limit, token):
         tokens = [token(0), token(86400), token(0, nonce="1"), token(0, events={"urn:logout": {}})]
@@ -285,7 +295,17 @@ class TestTokenAge:
         assert (await with_limit.bearer(token(0, nonce=""))).status == 201
         assert site.logs().lower().count("nonce") == before
 
-    async def test_backend_without_the_field_accepts_an_old_token(self, without_limit, token):
+    @pytest.fixture
+    def with_joined_values(self, serve):
+        return serve(oauth2JWT={"enabled": True}, valueDelimiter=";")
+
+    @pytest.mark.parametrize("groups", ["lunch;eng", ["lunch", "eng"]], ids=str)
+    async def test_stated_delimiter_splits_a_string(self, with_joined_values, token, groups):
+        found = await with_joined_values.bearer(token(0, groups=groups))
+
+        assert "member" in await with_joined_values.scoped(found.token, ACME)
+
+    async def test_backend_without_a_limit_accepts_an_old_token(self, without_limit, token):
         assert (await without_limit.bearer(token(86400))).status == 201
 
     async def test_apache_without_lua_admits_browsers_but_no_token(self, without_lua, provider, token):
@@ -294,6 +314,7 @@ class TestTokenAge:
 
         assert page.status == 201
         assert (await env.bearer(token(0))).status in (401, 403)
+        assert NO_LUA in (await env.raw("GET", LUA_CHECK_PATH)).text
 
 
 @pytest.mark.acceptance

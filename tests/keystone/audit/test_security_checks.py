@@ -103,7 +103,7 @@ KEYS = "OIDCOAuthVerifyJwksUri https://127.0.0.1:1/keys"
         ([KEYS], True),
         (["OIDCOAuthVerifyCertFiles /etc/provider.pem"], True),
         ([KEYS, "LuaHookFixups /etc/moorage/token-age.lua check"], False),
-        ([KEYS, "OIDCOAuthIntrospectionEndpoint https://127.0.0.1:1/introspect"], False),
+        (["OIDCOAuthIntrospectionEndpoint https://127.0.0.1:1/introspect"], True),
         ([], False),
     ],
 )

@@ -13,6 +13,7 @@ from aiohttp import web
 from tests.fakes.keystone.federation import absent, error
 from tests.fakes.keystone.strict import StubKeystone
 
+from moorage.keystone.backend.settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA
 from moorage.openstack.identity.directory import Directory
 
 BIND_PASSWORD = "bind-password"
@@ -50,6 +51,7 @@ class StubCloud(StubKeystone):
     lists_groups: bool = False
     redirect: str = ""
     via_redirect_uri: bool = False
+    has_lua: bool = True
     methods: tuple = ("password", "token", "openid")
 
     def routes(self):
@@ -57,6 +59,7 @@ class StubCloud(StubKeystone):
         grant = "/v3/{kind:domains|projects}/{scope}/groups/{group:[0-9a-f]{64}}/roles/{role}"
         return [
             web.get("/redirect_uri", self._websso),
+            web.get(LUA_CHECK_PATH, self._lua_check),
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
             *(route for route in super().routes() if (route.method, route.path) != ("GET", "/v3/groups")),
@@ -85,6 +88,9 @@ class StubCloud(StubKeystone):
         if "password" not in (await request.json())["auth"]["identity"]:
             return web.json_response({"error": {"code": 401, "identity": {"methods": self.methods}}}, status=401)
         return await super()._login(request)
+
+    async def _lua_check(self, _request):
+        return error(404, "not found") if self.has_lua else web.Response(status=403, text=NO_LUA)
 
     async def _websso(self, request):
         if self.via_redirect_uri and request.path != "/redirect_uri":

@@ -1,7 +1,9 @@
 """Federated backends of an ExternalKeystone."""
 
 import pytest
+from tests.keystone.external.harness import BACKENDS, NAMESPACE
 
+from moorage.core.meta import Key
 from moorage.kube.resources import SECRETS
 
 PROVIDER = "https://idp.example.org/realms/acme/authorizationEndpoint?client_id=keystone"
@@ -25,7 +27,13 @@ def is_enabled(env):
 
 
 @pytest.mark.parametrize(
-    "cloud", [{}, {"redirect": "https://other.example.org/login"}, {"redirect": PROVIDER, "methods": ("password",)}]
+    "cloud",
+    [
+        {},
+        {"redirect": "https://other.example.org/login"},
+        {"redirect": PROVIDER, "methods": ("password",)},
+        {"redirect": PROVIDER, "has_lua": False},
+    ],
 )
 async def test_provider_is_disabled_until_the_cloud_is_configured(env, cloud):
     vars(env.cloud).update(cloud)
@@ -54,6 +62,37 @@ async def test_failed_check_keeps_logins_enabled(env, attached):
     await env.converge()
     assert await env.reason("ConfigProjected", "acme") == "WaitingForWebServer"
     assert is_enabled(env)
+
+
+async def test_apache_without_lua_is_reported_until_its_checks_are_waived(env, attached):
+    env.cloud.has_lua = False
+
+    for oidc, reason in [
+        ({}, "WaitingForWebServer"),
+        ({"valueDelimiter": ";"}, "ConfigProjected"),
+        ({"oauth2JWT": {"enabled": True}}, "WaitingForWebServer"),
+        ({"oauth2JWT": {"maxTokenAgeSeconds": 0}}, "ConfigProjected"),
+    ]:
+        await env.edit("acme", oidc=oidc)
+        await env.converge()
+        assert (await env.reason("ConfigProjected", "acme"), is_enabled(env)) == (reason, True), oidc
+
+
+async def test_age_limit_that_is_not_in_effect_waits_for_a_stated_value(env, attached):
+    await env.edit("acme", oidc={"oauth2JWT": {"enabled": True}})
+    await env.converge()
+    record = {"accepted": {"settings": {"oidc": {"oauth2JWT": {"maxTokenAgeSeconds": None}}}}}
+    await env.client.patch(BACKENDS, Key(NAMESPACE, "acme"), {"status": record}, subresource="status")
+
+    await env.converge()
+    assert (await env.get("acme"))["status"]["heldChange"]["fields"] == ["spec.oidc.oauth2JWT.maxTokenAgeSeconds"]
+    assert "token-age.lua" not in await env.files("cloud-federation")
+    assert is_enabled(env)
+
+    await env.edit("acme", oidc={"oauth2JWT": {"maxTokenAgeSeconds": 300}})
+    await env.converge()
+    assert await env.reason("Ready", "acme") == "AllReady"
+    assert "token-age.lua" in await env.files("cloud-federation")
 
 
 async def test_edited_client_waits_for_the_web_server(env, attached):

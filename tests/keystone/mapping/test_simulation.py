@@ -62,7 +62,7 @@ def test_only_groups_splits_a_multivalued_claim() -> None:
     """`group.name` gets the text of a Python list instead."""
     local = {"user": {"name": "{0}"}, "group": {"name": "{1}", "domain": {"name": "corp"}}}
     rule = {"remote": [NAME, {"type": "HTTP_OIDC_GROUPS"}], "local": [local]}
-    claims = {"preferred_username": "alice", "groups": "a;b;"}
+    claims = {"preferred_username": "alice", "groups": ["a", "b", ""]}
     assert [group["name"] for group in try_backend(spec_of([rule]), claims).mapped.group_names] == ["['a', 'b', '']"]
     rule["local"] = [{"user": {"name": "{0}"}, "groups": "{1}", "domain": {"name": "corp"}}]
     assert [group["name"] for group in try_backend(spec_of([rule]), claims).mapped.group_names] == ["a", "b", ""]

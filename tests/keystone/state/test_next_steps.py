@@ -40,7 +40,7 @@ async def test_pause_names_only_its_annotation(site):
     assert "remove the annotation" in await site.apply(paused, status=1)
 
 
-@pytest.mark.parametrize("backend", [directory("member"), clouds.oidc()], ids=["ldap", "oidc"])
+@pytest.mark.parametrize("backend", [directory("member"), clouds.oidc(valueDelimiter=";")], ids=["ldap", "oidc"])
 async def test_waiting_for_the_reconfigure_is_no_error(kolla, backend):
     for _ in range(2):
         output = await kolla(backend)

@@ -34,7 +34,7 @@ def issuer(tmp_path_factory, monkeypatch):
 async def test_declared_provider_is_fetched_and_saved(site, issuer):
     ca = merge_patch(clouds.prerequisites("")[-1], {"metadata": {"name": "ca"}})
     ca["stringData"] = {"ca.crt": AUTHORITY.pem.decode()}
-    block = {"issuer": issuer, "endpoints": None, "caBundleSecretRef": {"name": "ca"}}
+    block = {"issuer": issuer, "endpoints": None, "caBundleSecretRef": {"name": "ca"}, "valueDelimiter": ";"}
     site.keystone_spec = {"deployedBy": "kolla-ansible"}
     site.declare(ca, merge_patch(clouds.oidc(), {"spec": {"oidc": block}}))
 

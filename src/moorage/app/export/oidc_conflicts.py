@@ -8,7 +8,8 @@ from pathlib import PurePath
 from moorage.keystone.export import Identity, OidcLogin
 from moorage.keystone.external.web_server import APACHE_FILE, METADATA_DIRECTORY, SECRETS_FILE
 from moorage.keystone.importing.oidc import audience_warning
-from moorage.keystone.importing.oidc_settings import DEFAULTS, OidcConfig, ProviderSettings
+from moorage.keystone.importing.oidc_settings import DEFAULTS, INTROSPECTION, JWKS, OidcConfig, ProviderSettings
+from moorage.keystone.service.federation import token_age
 from moorage.runtime.manifests.files import Note
 
 from .current import files, oidc_metadata
@@ -30,6 +31,7 @@ def find(identity: Identity, current: Deployment) -> Iterator[Conflict | Note | 
         if before and after:
             yield from changed_settings(login, before, after, current)
             yield from _stricter_defaults(login, before, current)
+            yield from _new_age_limit(login, before, current)
 
 
 def moved_providers(identity: Identity, current: Deployment) -> set[str]:
@@ -121,6 +123,20 @@ def _stricter_defaults(login: OidcLogin, before: ProviderSettings, current: Depl
     if before.get("OIDCSessionMaxDuration") != str(oidc.session_lifetime):
         change = f"OIDCSessionMaxDuration becomes {oidc.session_lifetime}; to change that, set spec.oidc.sessionSeconds"
         yield Note(current.oidc[0], f"provider {login.provider}: {change}")
+
+
+def _new_age_limit(login: OidcLogin, before: ProviderSettings, current: Deployment) -> Iterator[Conflict]:
+    """Report a limit on the age of tokens that the manifest does not state, because scripts may reuse tokens."""
+    oidc = login.oidc
+    is_default = oidc.bearer is not None and oidc.bearer.max_token_age_seconds is None
+    accepts_tokens = before.get(JWKS) or before.get(INTROSPECTION)
+
+    if is_default and accepts_tokens and not current.oidc_config.runs_script(token_age.SCRIPT_FILE):
+        why = (
+            f"the export refuses old bearer tokens of the provider {login.provider}; in spec.oidc.{oidc.bearer_field},"
+            f" write `maxTokenAgeSeconds: {oidc.default_token_age}` to accept that, or 0 for no limit"
+        )
+        yield Conflict(Reason.OIDC_SETTING_CHANGED, current.oidc[0], why)
 
 
 def _place(current: Deployment, name: str, value: str | None = None) -> str:

@@ -14,6 +14,7 @@ from moorage.core import names
 from moorage.core.errors import InputError
 from moorage.core.meta import text_at
 
+from .blocks import JOINED_VALUES
 from .parents import Destination, Parent, find_parent
 from .public_access import NO_ACCESS, PublicAccess
 from .scalars import scalar
@@ -82,7 +83,7 @@ def starter_file(
         namespace=scalar(destination.namespace),
         raw_namespace=destination.namespace,
         deployed_by=f"deployedBy: {deployed_by}" if deployed_by else "# deployedBy: kolla-ansible",
-        optional="# " if destination.parent.deployed_by else "",
+        joined_values="".join(f"\n    {line}" for line in JOINED_VALUES if destination.parent.deployed_by),
         federation=access.settings(),
         password=json.dumps(secrets.token_hex(16)),
     )

@@ -4,9 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from typing import Final
 
 from .parents import Destination
 from .scalars import scalar
+
+JOINED_VALUES: Final = (
+    "# The deployment tool cannot drop a group named x;ops, which counts as ops. Let only administrators name groups.",
+    'valueDelimiter: ";"',
+)
+"""The lines of an OIDC backend whose Apache a deployment tool configures."""
 
 
 @dataclass(frozen=True, slots=True)

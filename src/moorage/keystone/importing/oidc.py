@@ -7,8 +7,10 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.unfilled import MARKER, placeholder
+from moorage.keystone.service.federation import claim_values, token_age
 from moorage.keystone.types.federation import OidcEndpoints
 
+from . import kept_logins
 from .ldap import ReadFile, certificates_in
 from .oidc_settings import DEFAULTS, ENDPOINTS, INTROSPECTION, JWKS, OidcConfig, ProviderSettings
 from .result import Imported
@@ -27,11 +29,16 @@ def audience_warning(client_id: str, field: str) -> str:
 
 
 def fill_in(result: Imported, config: OidcConfig, read_file: ReadFile) -> None:
-    """Complete a converted mapping. Without Apache's files, or for SAML, nothing changes."""
-    block = result.spec.get("oidc")
-    if block is None or not config.directives:
-        return
+    """Complete a converted mapping from Apache's files, if there are any, so that the cloud's logins stay the same."""
+    if "oidc" in result.spec and config.directives:
+        _convert(result, config, read_file)
+    if "saml" in result.spec:
+        kept_logins.of_mellon(result, config)
+    kept_logins.of_rules(result)
 
+
+def _convert(result: Imported, config: OidcConfig, read_file: ReadFile) -> None:
+    block = result.spec["oidc"]
     provider = block.get("identityProviderName", result.key.name)
     settings = config.settings(block["issuer"], provider)
     if settings is None:
@@ -47,6 +54,10 @@ def fill_in(result: Imported, config: OidcConfig, read_file: ReadFile) -> None:
     conversion.discovery()
     conversion.session()
     conversion.bearer()
+    if settings.get("OIDCClaimDelimiter") == ";" and not config.runs_script(claim_values.SCRIPT_FILE):
+        kept_logins.joined_values(result, block)
+    if not config.runs_script(token_age.SCRIPT_FILE):
+        kept_logins.old_tokens(result, block)
     conversion.trust(read_file)
     conversion.report_losses()
 
@@ -150,7 +161,7 @@ class _Conversion:
             why = f"Moorage always uses {_FIXED[name]!r}" if name in _FIXED else "a backend cannot express its value"
             self._result.left_out.append(f"{name}: {why}")
 
-        implied = {f"claim iss:{self._block['issuer']}", f"claim aud:{self._block['clientID']}"}
+        implied = {f"claim iss:{self._block['issuer']}", f"claim aud:{self._block['clientID']}", "claim sub~."}
         for rule in sorted(self._settings.requirements - implied):
             self._result.left_out.append(f"Require {rule}: add this restriction to spec.mappings")
 

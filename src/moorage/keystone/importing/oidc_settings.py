@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.service.federation.claim_values import DELIMITER_START
 
 from .apache_file import Directive
 from .templates import is_template
@@ -147,7 +148,12 @@ class OidcConfig:
     metadata: dict[str, Metadata] = field(default_factory=dict)
 
     def add(self, directives: Iterable[Directive]) -> None:
-        self.directives += [item._replace(name=_SPELLINGS.get(item.name.lower(), item.name)) for item in directives]
+        # An export's secret delimiter must not appear in messages, and its script turns it into a semicolon.
+        visible = (item for item in directives if not item.value.startswith(DELIMITER_START))
+        self.directives += [item._replace(name=_SPELLINGS.get(item.name.lower(), item.name)) for item in visible]
+
+    def runs_script(self, file: str) -> bool:
+        return any(file in value for value in self.values_of("LuaHookFixups"))
 
     def values_of(self, name: str) -> list[str]:
         return list(dict.fromkeys(item.value for item in self.directives if item.name == name))

@@ -26,7 +26,12 @@ def claims_of(path: str | None, words: Iterable[str]) -> dict[str, Any]:
         if not equals or not name:
             raise InputError("--claim", f"{name or 'it'} has no value", "Write --claim NAME=VALUE")
         values_by_claim.setdefault(name, []).append(value)
-    return (_file(path) if path else {}) | {name: ";".join(values) for name, values in values_by_claim.items()}
+    return (_file(path) if path else {}) | {name: _split(";".join(values)) for name, values in values_by_claim.items()}
+
+
+def _split(text: str) -> str | list[str]:
+    """Read the notation for several values. JSON and YAML have lists, so there a semicolon is part of a value."""
+    return text.split(";") if ";" in text else text
 
 
 def _file(path: str) -> dict[str, Any]:
@@ -88,11 +93,11 @@ def parse_json(path: str, text: str) -> dict[str, Any]:
     return _payload(found)
 
 
-def _lines(path: str, text: str) -> Iterable[tuple[str, str]]:
+def _lines(path: str, text: str) -> Iterable[tuple[str, str | list[str]]]:
     for number, line in enumerate(text.splitlines(), 1):
         name, colon, value = line.partition(":")
         if not line.strip() or line.lstrip().startswith("#"):
             continue
         if not colon or not name.strip():
             raise InputError(f"{path}:{number}", "is not a `NAME: value` line", _SHAPE)
-        yield name.strip(), value.strip()
+        yield name.strip(), _split(value.strip())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Annotated, Any, Final, Literal
 
 from moorage.openstack.types import SecretRef
@@ -19,10 +20,16 @@ MAX_GROUPS: Final = 1000
 MAX_VALUES: Final = 1000
 """Most values in one condition of a mapping rule."""
 DEFAULT_SCOPES: Final = ("openid", "email", "profile")
-OIDC_SESSION_SECONDS: Final = 300
-"""mod_auth_openidc drops an idle session after this time anyway, so logouts lose nothing."""
-SAML_SESSION_SECONDS: Final = 86400
-"""mod_auth_mellon's default. A logout reaches the provider only while the session exists."""
+SESSION_SECONDS: Final = 300
+TOKEN_AGE_SECONDS: Final = 300
+LONGEST_SECONDS: Final = 86400
+NO_AGE_LIMIT: Final = 0
+_ENTRA_ID: Final = re.compile(r"(?i)https?://login\.microsoftonline\.(com|us)([:/]|$)")
+_ENTRA_ID_BACKDATING: Final = 300
+
+
+def is_entra_id(issuer: str) -> bool:
+    return bool(_ENTRA_ID.match(issuer))
 
 
 def _endpoint(doc: str, *, required: bool = False) -> Any:
@@ -31,12 +38,45 @@ def _endpoint(doc: str, *, required: bool = False) -> Any:
     return field(None, doc=doc, pattern=_HTTP, max_length=512)
 
 
-def _session_seconds(default: int) -> Any:
+def _session_seconds() -> Any:
     doc = (
-        f"Longest life of a browser's session at Apache; {default} when unset. Until it expires, the browser gets new"
-        " Keystone tokens without the provider, and a logout at Apache also logs out of the provider."
+        f"Longest life of a browser's session at Apache; {SESSION_SECONDS} when unset. Until it expires, the browser"
+        " gets new Keystone tokens without the provider, and a logout at Apache also logs out of the provider."
     )
-    return field(None, doc=doc, minimum=15, maximum=86400, example=300)
+    return field(None, doc=doc, minimum=15, maximum=LONGEST_SECONDS, example=300)
+
+
+def _max_token_age_seconds() -> Any:
+    doc = (
+        "Refuses a token that was issued longer ago than this, or whose `iat` is missing or in the future;"
+        f" {TOKEN_AGE_SECONDS} when unset, and {TOKEN_AGE_SECONDS + _ENTRA_ID_BACKDATING} for Entra ID. It needs"
+        " Apache's mod_lua. With 0, a token logs in with the groups that it had for as long as it is valid."
+    )
+    return field(None, doc=doc, minimum=NO_AGE_LIMIT, maximum=LONGEST_SECONDS, example=300)
+
+
+def _allow_missing_claims() -> Any:
+    doc = (
+        "Admits rules that match a token which lacks the claims of other rules, such as groups. Such a login removes"
+        " the user from the groups of those rules."
+    )
+    return field(None, doc=doc)
+
+
+def _value_delimiter() -> Any:
+    doc = (
+        "Set it to ; if the provider joins several values in one string. Whoever can name a group at the provider can"
+        " then join any mapped group. With none, the default, a value that contains ; or looks like a list is dropped."
+    )
+    return field(None, doc=doc)
+
+
+def _empty_user_id() -> Any:
+    doc = (
+        "Whether a rule matches if a claim in its user's ID is empty; Refuse when unset. With Allow, Keystone takes the"
+        " name in place of an empty ID, so a user who is named like another's ID gets that account."
+    )
+    return field(None, alias="emptyUserID", doc=doc)
 
 
 def _audiences() -> Any:
@@ -82,10 +122,12 @@ class OidcIntrospection(Model):
     )
     audiences: tuple[Annotated[str, _AUDIENCE], ...] | None = _audiences()
     client_ids: tuple[Annotated[str, _CLIENT_ID], ...] | None = _client_ids()
+    max_token_age_seconds: int | None = _max_token_age_seconds()
+    allow_missing_claims: bool | None = _allow_missing_claims()
 
 
 class OidcJwt(Model):
-    """Verification of JWT bearer tokens by the provider's keys. A revoked token works until it expires."""
+    """Verification of JWT bearer tokens by the provider's keys. A revoked token works until it is too old."""
 
     enabled: bool = field(
         doc="Whether JWT bearer tokens are accepted; at most one backend per Keystone may accept bearer tokens."
@@ -98,14 +140,8 @@ class OidcJwt(Model):
         doc="Whether `moorage keystone credentials` configures clients to send the ID token instead of the access"
         " token. It does not change which tokens are accepted.",
     )
-    max_token_age_seconds: int | None = field(
-        None,
-        doc="Refuses a token that was issued longer ago than this, or whose `iat` is missing or in the future. It needs"
-        " Apache's mod_lua. When unset, a token logs in with the groups that it had until it expires.",
-        minimum=15,
-        maximum=86400,
-        example=300,
-    )
+    max_token_age_seconds: int | None = _max_token_age_seconds()
+    allow_missing_claims: bool | None = _allow_missing_claims()
 
 
 class Oidc(Model):
@@ -167,7 +203,9 @@ class Oidc(Model):
     oauth2_jwt: OidcJwt | None = field(
         None, alias="oauth2JWT", doc="Accepts the provider's JWTs as bearer tokens, in place of oauth2Introspection."
     )
-    session_seconds: int | None = _session_seconds(OIDC_SESSION_SECONDS)
+    session_seconds: int | None = _session_seconds()
+    value_delimiter: Literal["none", ";"] | None = _value_delimiter()
+    empty_user_id: Literal["Refuse", "Allow"] | None = _empty_user_id()
     session_type: Literal["client-cookie", "client-cookie-persistent"] = field(
         "client-cookie", doc="Where Apache keeps browser sessions." + _SHARED
     )
@@ -208,6 +246,11 @@ class Oidc(Model):
         return self.bearer is not None
 
     @property
+    def requires_sub(self) -> bool:
+        """Whether Apache refuses every login whose `sub` is missing or empty."""
+        return not (isinstance(self.bearer, OidcIntrospection) and self.bearer.subject_claim)
+
+    @property
     def command_line_client(self) -> str:
         """The public client of the `openstack` command, or ""."""
         return self.bearer.client_ids[0] if self.bearer and self.bearer.client_ids else ""
@@ -225,12 +268,24 @@ class Oidc(Model):
         return tuple(dict.fromkeys([*self.client_ids, *(declared or ())]))
 
     @property
+    def token_backdating(self) -> int:
+        """The seconds by which the provider sets `iat` back."""
+        return _ENTRA_ID_BACKDATING if is_entra_id(self.issuer) else 0
+
+    @property
+    def default_token_age(self) -> int:
+        return TOKEN_AGE_SECONDS + self.token_backdating
+
+    @property
     def max_token_age(self) -> int | None:
-        return self.bearer.max_token_age_seconds if isinstance(self.bearer, OidcJwt) else None
+        """The seconds for which a bearer token logs in, or None if nothing limits them."""
+        if self.bearer is None or self.bearer.max_token_age_seconds == NO_AGE_LIMIT:
+            return None
+        return self.bearer.max_token_age_seconds or self.default_token_age
 
     @property
     def session_lifetime(self) -> int:
-        return self.session_seconds or OIDC_SESSION_SECONDS
+        return self.session_seconds or SESSION_SECONDS
 
 
 class SamlIdpMetadata(Model):
@@ -293,8 +348,7 @@ class Saml(Model):
     )
     forward_attributes: tuple[Annotated[str, _ATTRIBUTE], ...] | None = field(
         None,
-        doc="Assertion attributes passed on to Keystone as MELLON-<attribute>. Several values of one are joined with ;,"
-        " where Keystone splits them again: a value must not itself contain ;. An ExternalKeystone receives every"
+        doc="Assertion attributes passed on to Keystone as MELLON-<attribute>. An ExternalKeystone receives every"
         " attribute as MELLON_<attribute>, and a list here limits the ones that rules may use.",
         max_items=32,
         list_type="atomic",
@@ -313,11 +367,13 @@ class Saml(Model):
         max_properties=32,
         example={"username": "urn:oid:0.9.2342.19200300.100.1.1"},
     )
-    session_seconds: int | None = _session_seconds(SAML_SESSION_SECONDS)
+    session_seconds: int | None = _session_seconds()
+    value_delimiter: Literal["none", ";"] | None = _value_delimiter()
+    empty_user_id: Literal["Refuse", "Allow"] | None = _empty_user_id()
 
     @property
     def session_lifetime(self) -> int:
-        return self.session_seconds or SAML_SESSION_SECONDS
+        return self.session_seconds or SESSION_SECONDS
 
     @property
     def forwarded(self) -> tuple[str, ...]:
@@ -385,12 +441,7 @@ class MappingLocal(Model):
     group_ids: str | None = field(
         None, doc="Group ids from a remote value, which Keystone splits at ;.", max_length=256
     )
-    groups: str | None = field(
-        None,
-        doc="Group names from a remote value; needs domain. Keystone splits the value at ;, so a group of the provider"
-        " that is called x;ops makes its members members of ops.",
-        max_length=256,
-    )
+    groups: str | None = field(None, doc="Group names from a remote value; needs domain.", max_length=256)
     projects: tuple[MappingProject, ...] | None = field(
         None,
         doc="Projects of the user. With roles here, mappingSchemaVersion defaults to 3.0, so that a login removes"

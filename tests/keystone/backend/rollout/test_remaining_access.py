@@ -69,7 +69,7 @@ def held(backend, edit, cause="UnusableSettings", **status):
         (OIDC, rules("staff", claim="OIDC-email"), ["spec.mappings"]),
         (OIDC, {"groups": []}, ["spec.groups"]),
         (SAML, {"saml": {"idpEntityID": "urn:typo"}}, []),
-        (SAML, {"saml": {"sessionSeconds": 600}}, ["spec.saml.sessionSeconds"]),
+        (SAML, {"saml": {"sessionSeconds": 60}}, ["spec.saml.sessionSeconds"]),
         (SAML, rules("staff") | {"groups": []}, ["spec.mappings", "spec.groups"]),
     ],
 )

@@ -199,13 +199,12 @@ def test_regex_checks_stop_after_twenty_errors() -> None:
     ]
 
 
-@pytest.mark.parametrize(("tenant", "warned"), [("common", True), ("organizations", True), ("common-1f2e", False)])
-def test_an_entra_issuer_without_a_tenant_is_a_warning(tenant, warned):
+@pytest.mark.parametrize(("tenant", "refused"), [("common", True), ("organizations", True), ("common-1f2e", False)])
+def test_an_entra_issuer_without_a_tenant_is_refused(tenant, refused):
     obj = folders.given(folders.ROOT / "admission" / "189-oidc-issuer-with-a-query")["object"]
     obj["spec"]["oidc"]["issuer"] = f"https://login.microsoftonline.com/{tenant}/v2.0"
-    _, errors, warnings = admit(with_defaults(obj))
-    assert not errors
-    assert any(warning.startswith("spec.oidc.issuer:") for warning in warnings) == warned
+    _, errors, _ = admit(with_defaults(obj))
+    assert [error.path for error in errors] == ["spec.oidc.issuer"] * refused
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
-from tests.keystone.external.federated import attached, cloud, oidc, saml
+from tests.keystone.external.federated import ISSUER, attached, cloud, oidc, saml
 
 from moorage.keystone.backend.admission import ADMISSION, default
 from moorage.keystone.backend.render import project
@@ -49,14 +49,51 @@ def test_only_one_backend_accepts_bearer_tokens(mine, theirs):
     assert [error.path for error in admit(oidc(**{mine: ON}), sibling).errors] == [f"spec.oidc.{mine}.enabled"]
 
 
-@pytest.mark.parametrize(
-    ("claim", "warns"), [("OIDC-sub", True), ("OIDC-oid", True), ("OIDC-groups", False), ("OIDC-nonce", False)]
-)
-def test_rule_that_matches_without_the_groups_gets_a_warning(claim, warns):
-    manifest = oidc(claim=claim, oauth2Introspection=ON)
-    manifest["spec"]["mappings"].append({"remote": [{"type": "OIDC-groups"}], "local": [{"groupIds": "{0}"}]})
+def with_group_rule(claim, **bearer):
+    manifest = oidc(claim=claim, oauth2Introspection=ON | bearer)
+    groups = {"groups": "{0}", "domain": {"name": "acme"}}
+    manifest["spec"]["mappings"].append({"remote": [{"type": "OIDC-groups"}], "local": [groups]})
+    return manifest
 
-    assert any("rename or demote" in warning for warning in admit(manifest).warnings) is warns
+
+def refused(manifest, parent=None):
+    return [error.path for error in admit(manifest, parent=parent).errors]
+
+
+@pytest.mark.parametrize(
+    ("claim", "is_refused"), [("OIDC-sub", True), ("OIDC-oid", True), ("OIDC-groups", False), ("OIDC-nonce", False)]
+)
+def test_rule_that_matches_without_the_groups_is_refused(claim, is_refused):
+    assert refused(with_group_rule(claim)) == ["spec.mappings[0].remote"] * is_refused
+    assert refused(with_group_rule(claim, allowMissingClaims=True)) == []
+
+
+@pytest.mark.parametrize(("claim", "is_refused"), [("OIDC-sub", True), ("OIDC-email", False)])
+def test_rule_that_could_rename_a_user_is_refused(claim, is_refused):
+    manifest = oidc(oauth2Introspection=ON)
+    manifest["spec"]["mappings"] += oidc(claim=claim)["spec"]["mappings"]
+
+    assert refused(manifest) == ["spec.mappings[1].remote"] * is_refused
+
+
+def test_rule_for_browsers_excuses_no_other():
+    manifest = with_group_rule("OIDC-sub")
+    manifest["spec"]["mappings"][:0] = oidc(claim="OIDC-nonce")["spec"]["mappings"]
+
+    assert refused(manifest) == ["spec.mappings[1].remote"]
+
+
+def test_stored_rule_can_be_narrowed_and_moved_but_not_joined_by_another():
+    stored = default(with_group_rule("OIDC-sub"))
+    user, group = stored["spec"]["mappings"]
+    conditions = [{"type": "OIDC-email", "notAnyOf": ["leaver@example.org"]}, {"type": "OIDC-hd", "anyOneOf": ["x"]}]
+
+    def update(*rules):
+        new = stored | {"spec": stored["spec"] | {"mappings": list(rules)}}
+        return [error.path for error in ADMISSION.judge(Review("UPDATE", new, stored, (), datetime.now(UTC))).errors]
+
+    assert update(group, user | {"remote": [*user["remote"], *conditions]}) == []
+    assert update(user, group, *oidc(claim="OIDC-oid")["spec"]["mappings"]) == ["spec.mappings[2].remote"]
 
 
 @pytest.mark.parametrize(
@@ -97,82 +134,54 @@ def test_hold_serves_the_shorter_session(manifest, before, after):
 ENTRA_ID = "https://login.microsoftonline.com/tenant/v2.0"
 
 
+@pytest.mark.parametrize("field", FIELDS)
 @pytest.mark.parametrize(
-    ("settings", "warns"),
+    ("issuer", "stated", "limit"), [(ISSUER, None, 300), (ENTRA_ID, None, 600), (ISSUER, 900, 900), (ISSUER, 0, None)]
+)
+def test_age_of_tokens_is_limited_unless_it_is_zero(field, issuer, stated, limit):
+    assert (
+        KIND.parse(oidc(issuer=issuer, **{field: ON | {"maxTokenAgeSeconds": stated}})).spec.oidc.max_token_age == limit
+    )
+
+
+@pytest.mark.parametrize("field", FIELDS)
+@pytest.mark.parametrize(
+    ("issuer", "age", "is_refused"),
+    [(ISSUER, 14, True), (ISSUER, 15, False), (ENTRA_ID, 300, True), (ENTRA_ID, 315, False), (ENTRA_ID, 0, False)],
+)
+def test_age_that_no_token_can_meet_is_refused(field, issuer, age, is_refused):
+    manifest = oidc(issuer=issuer, **{field: ON | {"maxTokenAgeSeconds": age}})
+
+    assert refused(manifest) == [f"spec.oidc.{field}.maxTokenAgeSeconds"] * is_refused
+
+
+@pytest.mark.parametrize(
+    ("settings", "paths"),
     [
-        ({"oauth2JWT": ON}, True),
-        ({"oauth2JWT": ON | {"maxTokenAgeSeconds": 300}}, False),
-        ({"oauth2JWT": ON | {"maxTokenAgeSeconds": 300}, "issuer": ENTRA_ID}, True),
-        ({"oauth2JWT": ON | {"maxTokenAgeSeconds": 600}, "issuer": ENTRA_ID}, False),
-        ({"oauth2JWT": {"enabled": False}}, False),
-        ({"oauth2Introspection": ON}, False),
+        ({}, ["valueDelimiter"]),
+        ({"valueDelimiter": ";"}, []),
+        ({"valueDelimiter": ";", "oauth2JWT": ON}, ["oauth2JWT.maxTokenAgeSeconds"]),
+        ({"valueDelimiter": ";", "oauth2JWT": ON | {"maxTokenAgeSeconds": 300}}, ["oauth2JWT.maxTokenAgeSeconds"]),
+        ({"valueDelimiter": ";", "oauth2JWT": ON | {"maxTokenAgeSeconds": 0}}, []),
     ],
 )
-def test_missing_or_unusable_token_age_gets_a_warning(settings, warns):
-    paths = [warning.partition(":")[0] for warning in admit(oidc(**settings)).warnings]
-
-    assert ("spec.oidc.oauth2JWT.maxTokenAgeSeconds" in paths) is warns
+def test_checks_that_kolla_ansible_cannot_run_must_be_waived(settings, paths):
+    assert refused(oidc(**settings), cloud(deployedBy="kolla-ansible")) == [f"spec.oidc.{path}" for path in paths]
 
 
-def age_warnings(manifest, parent=None):
-    return [warning for warning in admit(manifest, parent=parent).warnings if "maxTokenAgeSeconds" in warning]
-
-
-@pytest.mark.parametrize("limit", [{}, {"maxTokenAgeSeconds": 300}])
-def test_kolla_ansible_cannot_limit_the_token_age(limit):
-    parent = cloud(deployedBy="kolla-ansible")
-
-    (warning,) = age_warnings(oidc(oauth2JWT=ON | limit), parent)
-
-    assert "kolla-ansible cannot enforce it" in warning
-    assert age_warnings(oidc(oauth2JWT={"enabled": False} | limit), parent) == []
-
-
-def test_backend_without_rules_or_without_oidc_gets_no_age_warning():
-    without_rules = oidc(issuer="https://idp.example.org", oauth2Introspection=ON)
-    del without_rules["spec"]["mappings"]
-
-    assert age_warnings(without_rules) == age_warnings(saml()) == []
-
-
-KEYCLOAK = "https://idp.example.org/realms/corp"
-UNUSED_LIMIT = {"oauth2JWT": {"enabled": False, "maxTokenAgeSeconds": 300}}
-STAFF = {"group": {"id": "staff"}}
-
-
+@pytest.mark.parametrize("field", FIELDS)
 @pytest.mark.parametrize(
-    ("settings", "remote", "local", "warns"),
-    [
-        ({}, {"type": "OIDC-groups", "anyOneOf": ["staff"]}, STAFF, True),
-        ({}, {"type": "OIDC-groups", "notAnyOf": ["guests"]}, STAFF, True),
-        ({}, {"type": "OIDC-groups"}, {"groups": "{0}", "domain": {"name": "acme"}}, True),
-        ({}, {"type": "OIDC-groups"}, {"groupIds": "{0}"}, True),
-        ({}, {"type": "OIDC-projects"}, {"projectsJSON": "{0}"}, True),
-        ({}, {"type": "OIDC-sub", "anyOneOf": ["ann"]}, STAFF, False),
-        ({}, {"type": "OIDC-email"}, STAFF, False),
-        ({"issuer": KEYCLOAK}, {"type": "OIDC-groups"}, {"groupIds": "{0}"}, False),
-        ({"issuer": KEYCLOAK} | UNUSED_LIMIT, {"type": "OIDC-sub"}, STAFF, True),
-        ({"oauth2JWT": {"enabled": False}}, {"type": "OIDC-sub"}, STAFF, False),
-    ],
+    ("before", "after", "served"),
+    [(None, 60, 60), (60, None, 60), (60, 90, 60), (90, 60, 60), (0, 60, 60), (60, 0, 60), (900, None, 900)],
 )
-def test_introspection_gets_a_warning_if_an_old_token_matters(settings, remote, local, warns):
-    manifest = oidc(**{"issuer": "https://idp.example.org", "oauth2Introspection": ON} | settings)
-    manifest["spec"]["mappings"].append({"remote": [remote], "local": [local]})
+def test_hold_serves_the_shorter_stated_token_age(field, before, after, served):
+    accepted, declared = (KIND.parse(oidc(**{field: ON | {"maxTokenAgeSeconds": age}})) for age in (before, after))
 
-    paths = [warning.partition(":")[0] for warning in age_warnings(manifest)]
-
-    assert paths == ["spec.oidc.oauth2Introspection"] * warns
-
-
-@pytest.mark.parametrize(("before", "after"), [(None, 60), (60, None), (60, 90), (90, 60)])
-def test_hold_serves_the_shorter_token_age(before, after):
-    accepted, declared = (KIND.parse(oidc(oauth2JWT=ON | {"maxTokenAgeSeconds": age})) for age in (before, after))
-
-    assert without_removed_clients(accepted, declared).spec.oidc.max_token_age == 60
+    assert without_removed_clients(accepted, declared).spec.oidc.max_token_age == served
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "widens"), [(None, 60, False), (90, 60, False), (60, 90, True), (60, None, True)]
+    ("before", "after", "widens"), [(0, 60, False), (90, 60, False), (60, 90, True), (60, 0, True)]
 )
 def test_longer_token_age_widens_access(before, after, widens):
     effects = of_provider_setting("oauth2JWT.maxTokenAgeSeconds", before, after)

@@ -243,11 +243,11 @@ def test_rule_warns_of_a_replaced_condition(declared, warns):
     assert paths == (["spec.mappings[0].remote"] if warns else [])
 
 
-@pytest.mark.parametrize("setting", [{"scopes": [*DEFAULT_SCOPES, "groups"]}, {"caBundleSecretRef": {"name": "ca"}}])
-def test_provider_setting_warns_only_when_it_is_removed(setting):
+def test_scope_warns_only_when_it_is_removed():
+    setting = {"scopes": [*DEFAULT_SCOPES, "groups"]}
     with_it, without_it = (KIND.parse(federated.oidc(**fields)).spec for fields in (setting, {}))
 
-    assert [text.partition(":")[0] for text in risky_edits(with_it, without_it)] == [f"spec.oidc.{min(setting)}"]
+    assert [text.partition(":")[0] for text in risky_edits(with_it, without_it)] == ["spec.oidc.scopes"]
     assert list(risky_edits(without_it, with_it)) == []
 
 

@@ -40,22 +40,11 @@ def rules(
 def _user_rule(keys: Claims, *required: str) -> Iterator[str]:
     yield "- remote:"
     yield from (f"    - type: {scalar(key)}" for key in (keys.id, keys.name, *required))
-    yield from indented(_is_identified(keys), 4)
     yield "  local:"
     yield "    - user:"
     yield "        # Choose the ID before the first login: changing it gives every user a new account."
     yield '        id: "{0}"'
     yield '        name: "{1}"'
-
-
-def _is_identified(keys: Claims) -> Iterator[str]:
-    """Yield the mapping conditions that refuse an empty ID or name claim.
-
-    Without an ID, Keystone would use the name or Apache's user instead, and so create a second account.
-    """
-    for key in dict.fromkeys((keys.id, keys.name)):
-        yield f"- type: {scalar(key)}"
-        yield '  notAnyOf: [""]'
 
 
 def _roles(domain: str, keys: Claims, groups: Sequence[str], grant: Grant) -> Iterator[str]:
@@ -78,7 +67,6 @@ def _group_rule(domain: str, keys: Claims, group: str) -> Iterator[str]:
     yield f"    - type: {scalar(keys.groups)}"
     yield "      anyOneOf:"
     yield f"        - {scalar(group)}"
-    yield from indented(_is_identified(keys), 4)
     yield "  local:"
     yield "    - group:"
     yield f"        name: {scalar(literal)}"

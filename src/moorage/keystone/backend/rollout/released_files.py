@@ -14,6 +14,7 @@ from pydantic import TypeAdapter
 
 from moorage.core.meta import JsonObject, owners_of, text_at
 from moorage.keystone.backend.settings.adoption import is_released
+from moorage.keystone.backend.settings.compare.provider_defaults import to_record
 from moorage.keystone.backend.settings.ldap.variant import conf_key
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
@@ -43,7 +44,7 @@ def pending(secret: JsonObject | None, backends: Iterable[KeystoneIdentityBacken
             key = backend.metadata.name
             is_published = key in served_by(secret) and backend.status.accepted is not None
         if is_published and _is_ours(secret) and key not in recorded(secret):
-            found[key] = (accepted_backend(backend) or backend).spec
+            found[key] = to_record((accepted_backend(backend) or backend).spec)
     return found
 
 

@@ -1,4 +1,4 @@
-"""Refuse a bearer JWT that was issued too long ago. Apache's own expressions cannot compare times, but mod_lua can."""
+"""Refuse a bearer token that was issued too long ago. Apache's expressions cannot compare times, but mod_lua can."""
 
 from __future__ import annotations
 
@@ -23,11 +23,9 @@ function check(request)
     return apache2.DECLINED
   end
 
-  -- Some providers send an empty nonce. It must not match the mapping rules that are meant for browsers.
-  if request.subprocess_env["OIDC-nonce"] == "" then
-    request.subprocess_env["OIDC-nonce"] = nil
-    request.headers_in["OIDC-nonce"] = nil
-  end
+  -- Some providers put a nonce in bearer tokens. It must not match the mapping rules that are meant for browsers.
+  request.subprocess_env["OIDC-nonce"] = nil
+  request.headers_in["OIDC-nonce"] = nil
 
   local issued_at = tonumber(request.subprocess_env["OIDC-iat"] or "")
   local age = issued_at and os.time() - issued_at

@@ -1,4 +1,4 @@
-asserts: ''
+asserts: spec.oidc.scopes
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

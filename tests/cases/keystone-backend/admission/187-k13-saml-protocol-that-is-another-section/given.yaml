@@ -1,5 +1,5 @@
 case: K13
-asserts: ''
+asserts: spec.saml.protocolID
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -11,9 +11,10 @@ from moorage.core import json as wire
 from moorage.http.client import Call, Servers
 from moorage.http.errors import HttpError
 from moorage.keystone.backend.settings.federation.desired import DesiredObjects
-from moorage.keystone.backend.settings.federation.sidecar import base_of, websso_path
+from moorage.keystone.backend.settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA, base_of, websso_path
 from moorage.keystone.backend.settings.render_inputs import Document
 from moorage.keystone.types.external import KOLLA_STEPS, ExternalKeystone
+from moorage.keystone.types.federation import Oidc, Saml
 
 _TIMEOUT: Final = 10.0
 _MAX_REDIRECTS: Final = 3
@@ -27,16 +28,32 @@ async def fault(
     desired: DesiredObjects,
     document: Document,
     files_source: str,
+    block: Oidc | Saml,
 ) -> str:
-    """Explain why a browser could not log in, or return ""."""
+    """Explain why a browser could not log in, or would escape a check, or return ""."""
     try:
         if why := await _redirect_fault(http, keystone, tls, desired, document):
             if keystone.spec.deployed_by and desired.client_id:
                 return f"{why}; {KOLLA_STEPS}"
             return f"{why}. The cloud's owner must install the files from {files_source}, and restart Apache"
-        return await _method_fault(http, keystone, tls, desired.protocol)
+        why = await _method_fault(http, keystone, tls, desired.protocol)
+        return why or await _lua_fault(http, keystone, tls, block)
     except (HttpError, TimeoutError, ValueError) as error:
         return f"the login path under {keystone.public_base} cannot be checked: {str(error) or 'no response in time'}"
+
+
+async def _lua_fault(http: Servers, keystone: ExternalKeystone, tls: ssl.SSLContext | None, block: Oidc | Saml) -> str:
+    """Explain that the cloud's Apache cannot run the scripts that these settings need, or return ""."""
+    lines = [] if block.value_delimiter == ";" else ['`valueDelimiter: ";"`']
+    if isinstance(block, Oidc) and block.max_token_age is not None:
+        lines.append("`maxTokenAgeSeconds: 0`")
+    if not lines or keystone.spec.deployed_by:
+        return ""
+
+    response = await http.server(keystone.public_base, tls).send(Call("GET", LUA_CHECK_PATH), _TIMEOUT)
+    if NO_LUA.encode() not in response.body:
+        return ""
+    return f"the cloud's owner must install Apache's mod_lua. To do without its checks, write {' and '.join(lines)}"
 
 
 async def _redirect_fault(

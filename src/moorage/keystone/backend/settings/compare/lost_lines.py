@@ -13,9 +13,12 @@ from moorage.keystone.backend.settings.mappings.omissions import Comparison, com
 from moorage.keystone.backend.settings.mappings.warnings import missing_attributes
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
+from .provider_defaults import omitted_settings
+
 
 def lost_lines(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
     yield from _lost_ownership(old, new.spec)
+    yield from omitted_settings(old.spec, new.spec)
     yield from _lost_attributes(old.spec, new.spec)
     yield from (omission.edit for omission in compared_rules(old, new).omissions)
 

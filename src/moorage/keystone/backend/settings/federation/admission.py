@@ -65,23 +65,18 @@ def check_embedded(path: str, value: str | None) -> Iterator[FieldError]:
 
 
 def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[Finding]:
-    """Refuse or warn about a protocolID that Keystone cannot use.
+    """Refuse a protocolID that Keystone cannot use, and warn about one that needs a plugin.
 
     A protocolID becomes both a section of keystone.conf and an authentication method.
     """
     plain = protocol.lower()
-    usable = f"use one of {', '.join(sorted(STOCK_PROTOCOLS))}"
+    usable = f"nobody could log in; write `protocolID: {allowed or 'mapped'}`"
     if plain in OWNED_SECTIONS - {allowed}:
         yield invalid(path, protocol, "collides with a keystone.conf section that the operator owns")
     elif plain in LOCAL_METHODS:
-        yield (
-            f"{path}: {protocol!r} is a local authentication method that accepts no claims: nobody can log in; {usable}"
-        )
+        yield invalid(path, protocol, f"is a local authentication method that accepts no claims: {usable}")
     elif plain in OTHER_SECTIONS:
-        yield (
-            f"{path}: {protocol!r} is a section of keystone.conf and not an authentication method:"
-            f" nobody can log in; {usable}"
-        )
+        yield invalid(path, protocol, f"is a section of keystone.conf and not an authentication method: {usable}")
     elif protocol not in STOCK_PROTOCOLS:
         yield (
             f"{path}: stock Keystone knows the methods {', '.join(sorted(STOCK_PROTOCOLS))};"

@@ -14,7 +14,7 @@ from moorage.keystone.mapping.rules import Schema, keystone_rules, revokes_roles
 from moorage.keystone.types.backend import AdoptedProvider, Applied, AppliedProvider, KeystoneIdentityBackend, Spec
 from moorage.keystone.types.federation import FederationGroup
 
-from . import native_claims
+from . import native_claims, user_ids
 from .kept_schema import schema_of, version_in_use
 from .objects import FederationObjects
 from .sidecar import federated, is_registrable, provider_name
@@ -36,7 +36,7 @@ class DesiredObjects:
     groups: tuple[FederationGroup, ...] = ()
     client_id: str = ""
     declared_rules: tuple[JsonObject, ...] = field(default=(), repr=False)
-    """The rules without the conditions that Moorage adds."""
+    """The rules without the conditions on the provider that Moorage adds."""
     version: str = ""
     """The mapping's schema version, or "" for Keystone's default."""
     starts_revoking: bool = False
@@ -79,10 +79,14 @@ def desired_objects_of(
         rules=tuple(rules),
         version=version_for(rules, schema),
         starts_revoking=revokes_roles(schema.version) and not revokes_roles(in_use),
-        declared_rules=tuple(keystone_rules(backend.spec.mappings)),
+        declared_rules=tuple(declared_rules(backend.spec)),
         client_id=backend.spec.oidc.client_id if backend.spec.oidc else "",
         groups=backend.spec.groups or (),
     )
+
+
+def declared_rules(spec: Spec) -> list[JsonObject]:
+    return user_ids.with_id_conditions(spec, keystone_rules(spec.mappings))
 
 
 def declared_schema(spec: Spec) -> Schema:
@@ -98,6 +102,8 @@ def rules_of(spec: Spec, adopted: AdoptedProvider | None = None, schema: Schema 
     The added entries come last and give no value, so placeholders keep their meaning.
     """
     rules = keystone_rules(spec.mappings, spec.domain.name, schema or declared_schema(spec))
+    rules = user_ids.with_id_conditions(spec, rules)
+
     block = spec.oidc or spec.saml
     external = spec.keystone_ref.is_external
     if external and (block is None or any(native_claims.check_rules(spec))):

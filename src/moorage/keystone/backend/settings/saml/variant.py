@@ -239,6 +239,7 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
         alone="\n".join(alone),
         documents={key: document_name},
         pair=pair,
+        has_joined_values=saml.value_delimiter == ";",
     )
     return Rendered({key: found.content}, part, {key: "spec.saml.idpMetadata"})
 
@@ -361,9 +362,10 @@ def _require_login() -> apache.Lines:
 def _claim(header: str, variable: str) -> apache.Lines:
     """Build the directives that copy a claim into a request header, unless it has control characters.
 
-    mod_headers writes the claim verbatim, so those would allow header injection.
+    mod_headers writes the claim verbatim, so those would allow header injection. A missing attribute arrives empty,
+    but one that lost all of its values to `claim_values` does not arrive, or it would pass `notAnyOf`.
     """
-    plain = f"expr=!(reqenv('{variable}') =~ /[[:cntrl:]]/)"
+    plain = f"expr=!(reqenv('{variable}') =~ /[[:cntrl:]]/) && -z reqenv('DROPPED_{variable}')"
     return (
         apache.directive("RequestHeader", "unset", header),
         apache.directive("RequestHeader", "set", header, f"expr=%{{reqenv:{variable}}}", plain),

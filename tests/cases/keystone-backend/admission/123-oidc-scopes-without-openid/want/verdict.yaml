@@ -1,5 +1,5 @@
-refusedBy: ''
-errors: []
+refusedBy: webhook
+errors:
+- 'spec.oidc.scopes: Required value: without the scope openid the provider gives no ID token, so nobody can log in: add `- openid`'
 warnings:
-- 'spec.oidc.scopes: without the scope openid the provider gives no ID token, so nobody can log in'
 - 'spec.mappings: is empty: nobody can log in, and the identity provider stays disabled until there is a rule'

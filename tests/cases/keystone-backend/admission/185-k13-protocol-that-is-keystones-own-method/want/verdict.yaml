@@ -1,4 +1,4 @@
-refusedBy: ''
-errors: []
-warnings:
-- 'spec.oidc.protocolID: ''password'' is a local authentication method that accepts no claims: nobody can log in; use one of mapped, openid, saml2, x509'
+refusedBy: webhook
+errors:
+- 'spec.oidc.protocolID: Invalid value: "password": is a local authentication method that accepts no claims: nobody could log in; write `protocolID: openid`'
+warnings: []

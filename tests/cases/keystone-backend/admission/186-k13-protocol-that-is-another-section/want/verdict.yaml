@@ -1,4 +1,5 @@
-refusedBy: ''
-errors: []
-warnings:
-- 'spec.oidc.protocolID: ''ldap'' is a section of keystone.conf and not an authentication method: nobody can log in; use one of mapped, openid, saml2, x509'
+refusedBy: webhook
+errors:
+- 'spec.oidc.protocolID: Invalid value: "ldap": is a section of keystone.conf and not an authentication method: nobody could log in; write `protocolID:
+  openid`'
+warnings: []

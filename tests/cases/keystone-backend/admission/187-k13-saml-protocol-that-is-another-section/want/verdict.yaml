@@ -1,4 +1,5 @@
-refusedBy: ''
-errors: []
-warnings:
-- 'spec.saml.protocolID: ''cors'' is a section of keystone.conf and not an authentication method: nobody can log in; use one of mapped, openid, saml2, x509'
+refusedBy: webhook
+errors:
+- 'spec.saml.protocolID: Invalid value: "cors": is a section of keystone.conf and not an authentication method: nobody could log in; write `protocolID:
+  mapped`'
+warnings: []

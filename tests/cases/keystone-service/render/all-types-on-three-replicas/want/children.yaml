@@ -163,7 +163,7 @@ spec:
           defaultMode: 256
       - name: federation-mellon
         secret:
-          secretName: keystone-federation-781e9175
+          secretName: keystone-federation-77e0c52d
           defaultMode: 256
           items:
           - key: corp.idp-metadata.xml
@@ -176,7 +176,7 @@ spec:
             path: mellon/sp-metadata.xml
       - name: federation-metadata
         secret:
-          secretName: keystone-federation-781e9175
+          secretName: keystone-federation-77e0c52d
           defaultMode: 256
           items:
           - key: acme.client
@@ -187,9 +187,11 @@ spec:
             path: metadata/idp.acme.test%2Facme.provider
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-781e9175
+          secretName: keystone-federation-77e0c52d
           defaultMode: 256
           items:
+          - key: claim-values.secret.lua
+            path: conf.d/claim-values.secret.lua
           - key: claims.lua
             path: conf.d/claims.lua
           - key: httpd-base.conf
@@ -539,7 +541,7 @@ spec:
           defaultMode: 256
       - name: federation-mellon
         secret:
-          secretName: keystone-federation-781e9175
+          secretName: keystone-federation-77e0c52d
           defaultMode: 256
           items:
           - key: corp.idp-metadata.xml
@@ -552,7 +554,7 @@ spec:
             path: mellon/sp-metadata.xml
       - name: federation-metadata
         secret:
-          secretName: keystone-federation-781e9175
+          secretName: keystone-federation-77e0c52d
           defaultMode: 256
           items:
           - key: acme.client
@@ -563,9 +565,11 @@ spec:
             path: metadata/idp.acme.test%2Facme.provider
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-781e9175
+          secretName: keystone-federation-77e0c52d
           defaultMode: 256
           items:
+          - key: claim-values.secret.lua
+            path: conf.d/claim-values.secret.lua
           - key: claims.lua
             path: conf.d/claims.lua
           - key: httpd-base.conf
@@ -923,7 +927,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-federation-781e9175
+  name: keystone-federation-77e0c52d
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -945,6 +949,7 @@ data:
 - acme.conf
 - acme.digest
 - acme.provider
+- claim-values.secret.lua
 - claims.lua
 - corp.digest
 - corp.idp-metadata.xml

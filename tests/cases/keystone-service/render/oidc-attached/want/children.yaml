@@ -174,7 +174,7 @@ spec:
           claimName: keystone-data
       - name: federation-metadata
         secret:
-          secretName: keystone-federation-c4016040
+          secretName: keystone-federation-b5ca8cea
           defaultMode: 256
           items:
           - key: acme.client
@@ -185,9 +185,11 @@ spec:
             path: metadata/idp.acme.test%2Facme.provider
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-c4016040
+          secretName: keystone-federation-b5ca8cea
           defaultMode: 256
           items:
+          - key: claim-values.secret.lua
+            path: conf.d/claim-values.secret.lua
           - key: claims.lua
             path: conf.d/claims.lua
           - key: httpd-base.conf
@@ -474,7 +476,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-federation-c4016040
+  name: keystone-federation-b5ca8cea
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -496,6 +498,7 @@ data:
 - acme.conf
 - acme.digest
 - acme.provider
+- claim-values.secret.lua
 - claims.lua
 - httpd-base.conf
 - proxy.conf

@@ -178,7 +178,7 @@ spec:
           claimName: keystone-data
       - name: federation-mellon
         secret:
-          secretName: keystone-federation-8aadec8c
+          secretName: keystone-federation-d2cb035a
           defaultMode: 256
           items:
           - key: corp.idp-metadata.xml
@@ -191,9 +191,11 @@ spec:
             path: mellon/sp-metadata.xml
       - name: federation-proxy-config
         secret:
-          secretName: keystone-federation-8aadec8c
+          secretName: keystone-federation-d2cb035a
           defaultMode: 256
           items:
+          - key: claim-values.secret.lua
+            path: conf.d/claim-values.secret.lua
           - key: claims.lua
             path: conf.d/claims.lua
           - key: httpd-base.conf
@@ -482,7 +484,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-federation-8aadec8c
+  name: keystone-federation-d2cb035a
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -500,6 +502,7 @@ metadata:
 immutable: true
 type: Opaque
 data:
+- claim-values.secret.lua
 - claims.lua
 - corp.digest
 - corp.idp-metadata.xml
