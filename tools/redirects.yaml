@@ -145,3 +145,4 @@ guides/pocketid-rotation.md#guarantees: reference/pocketid.md#guarantees-of-a-ro
 guides/switch-operators.md#what-moorage-does-to-a-keystone: reference/switch-operators.md#what-moorage-does-to-a-keystone
 guides/target-clusters.md#differences-from-a-local-service: reference/kubernetes.md#target-clusters
 index.md#install-run-and-test: guides/install.md
+reference/ldap.md#subtrees-paging-and-disabled-users: reference/ldap.md#subtrees-and-paging

@@ -165,8 +165,8 @@ spec:
                         maxLength: 256
                       idAttribute:
                         type: string
-                        description: Attribute that identifies a user; Keystone's default is cn. A change is held back until
-                          forced.
+                        description: Attribute that identifies a user; Keystone's default is cn. Required if nameAttribute
+                          is not cn. A change is held back until forced.
                         maxLength: 256
                       nameAttribute:
                         type: string
@@ -197,8 +197,8 @@ spec:
                         maxLength: 256
                       idAttribute:
                         type: string
-                        description: Attribute that identifies a group; Keystone's default is cn. A change is held back until
-                          forced.
+                        description: Attribute that identifies a group; Keystone's default is cn. Required if nameAttribute
+                          is not cn. A change is held back until forced.
                         maxLength: 256
                       nameAttribute:
                         type: string
@@ -216,7 +216,7 @@ spec:
                     default: true
                   tls:
                     type: object
-                    description: Verification of the directory's certificate.
+                    description: Verification of the directory's certificate. With an ldap:// address, it turns STARTTLS on.
                     properties:
                       caBundleSecretRef:
                         type: object
@@ -1334,6 +1334,23 @@ spec:
                 - reason
                 - message
                 - impact
+              disabledAccounts:
+                type: object
+                description: How the directory marks disabled accounts.
+                properties:
+                  attribute:
+                    type: string
+                    description: 'The attribute: userAccountControl, nsAccountLock or enabled.'
+                  permanentLock:
+                    type: boolean
+                    description: Whether the server has OpenLDAP's pwdAccountLockedTime.
+                  wouldExclude:
+                    type: array
+                    items:
+                      type: string
+                    description: Disabled service accounts and last administrators. While there are any, every user counts
+                      as enabled.
+                    x-kubernetes-list-type: atomic
               domainConfig:
                 type: object
                 description: State of an LDAP backend of an ExternalKeystone.
@@ -1380,6 +1397,36 @@ spec:
                     - message
                     - attempts
                     - retryAt
+                  installed:
+                    type: object
+                    description: With domainConfig Files, whether a removal is still to install.
+                    properties:
+                      search:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: The last search options whose removals of access Keystone has shown.
+                      published:
+                        type: string
+                        description: Identifies the search options for which leavers were sought.
+                      leavers:
+                        type: array
+                        items:
+                          type: object
+                          description: A user who loses access through the published domain file.
+                          properties:
+                            name:
+                              type: string
+                              description: The login name.
+                            group:
+                              type: string
+                              description: The group that they lose; absent if they lose their login.
+                          required:
+                          - name
+                        description: Users who keep their access until the published file is installed.
+                        x-kubernetes-list-type: atomic
+                    required:
+                    - search
               adoption:
                 type: object
                 description: Present if the backend adopts settings that were already in use.
@@ -1444,6 +1491,9 @@ spec:
                     type: boolean
                     description: Whether the force-rollout annotation was already "true", so that it forces no further change
                       of IDs.
+                  startTLS:
+                    type: boolean
+                    description: Whether spec.ldap.tls has turned STARTTLS on.
                   replacedSearch:
                     type: object
                     description: Lets a revert of the last LDAP edit roll out.

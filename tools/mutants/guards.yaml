@@ -12,7 +12,12 @@ moorage/keystone/backend/rollout/ldap_comparison.py:
 moorage/openstack/scripts/access_change.py:
   tests: [tests/keystone/backend/rollout/test_access_change.py]
 moorage/keystone/backend/settings/compare/ldap_options.py:
-  tests: [tests/keystone/backend/settings/test_edit_warnings.py, tests/keystone/backend/rollout/test_ldap_removals.py]
+  tests: [tests/keystone/backend/settings/test_edit_warnings.py, tests/keystone/backend/rollout/test_ldap_removals.py,
+    tests/keystone/backend/settings/test_ldap_defaults.py]
+moorage/keystone/backend/settings/ldap/defaults.py:
+  tests: [tests/keystone/backend/settings/test_ldap_defaults.py]
+moorage/keystone/backend/rollout/ldap_detection.py:
+  tests: [tests/keystone/backend/settings/test_ldap_defaults.py]
 moorage/openstack/scripts/directory_sample.py:
   tests: [tests/keystone/backend/rollout/test_directory_sample.py]
   functions: [compare, _suspects, other_names]

@@ -55,7 +55,7 @@ class Slips:
             record_property("result", "refused")
             return
 
-        if slip.kind == "omitted" and slip.path in RESTRICTIONS:  # with `domainConfig: Files`, nothing else warns
+        if slip.kind == "omitted" and slip.path in RESTRICTIONS:
             assert any(RESTRICTIONS[slip.path] in warning for warning in warnings), warnings
 
         try:

@@ -33,18 +33,19 @@ class WideOpenLDAP(OpenLDAP):
 
 
 class WideSamba(Samba):
-    """It ignores the disabled flag, and has a second declared group."""
+    """Its options count every user as enabled, and it has a second declared group."""
 
     flag = Samba.manifest[
         Samba.manifest.index("    user_enabled_attribute") : Samba.manifest.index("    chase_referrals")
     ]
+    no_flag = '    user_enabled_invert: "true"\n    user_enabled_default: "false"\n'
     roles = Samba.roles | {"disabled": "member", "auditor": "reader"}
-    manifest = edited(Samba.manifest, {flag: ""}) + declared_group("auditors", "reader")
+    manifest = edited(Samba.manifest, {flag: no_flag}) + declared_group("auditors", "reader")
 
     filter = Removal("filter", {"(!(employeeType=guest))": "(&(!(employeeType=guest))(!(cn=plain)))"}, ("plain",))
     swap = Removal("swap", {"employeeType=guest": "cn=plain"}, ("plain",), newcomers=("visitor",))
     tree = Removal("tree", {"OU=People": "OU=Köln,OU=People"}, ("plain", "nested", "ungrouped", "disabled"))
-    disabled = Removal("flag", {SCOPE: SCOPE + flag}, ("disabled",), undo_is_held=True)
+    disabled = Removal("flag", {no_flag: flag}, ("disabled",), undo_is_held=True)
 
     causes = (
         Cause("lost-line", {"      nameAttribute: sAMAccountName\n": ""}),

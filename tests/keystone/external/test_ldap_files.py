@@ -5,6 +5,8 @@ from datetime import timedelta
 
 import pytest
 
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.kube.resources import SECRETS
 
 FILE = "keystone.corp.conf"
@@ -65,6 +67,49 @@ async def test_missing_bind_secret_keeps_the_file(env, published):
     await env.converge()
     assert await env.reason("ConfigProjected") == "ChangeHeldBack"
     assert await env.files() == published
+
+
+async def test_lost_line_keeps_the_file_until_its_default_is_stated(env, published):
+    await env.edit(ldap={"users": {"nameAttribute": None}})
+    await env.converge()
+    assert (await env.get())["status"]["heldChange"]["fields"] == ["spec.ldap.users.nameAttribute"]
+    assert await env.files() == published
+
+    await env.edit(ldap={"users": {"nameAttribute": "sn"}})
+    await env.converge()
+    assert b"user_name_attribute = sn" in (await env.files())[FILE]
+
+
+async def test_removal_that_cannot_be_verified_is_unknown_until_it_is_confirmed(env, published):
+    await env.edit(ldap={"users": {"filter": "(ou=staff)"}})
+    await env.converge()
+    status = (await env.get())["status"]
+    assert status["health"]["reason"] == "RemovalUnverified"
+
+    await env.edit(annotations={FORCE_ROLLOUT: status["domainConfig"]["installed"]["published"]})
+    await env.converge()
+    assert (await env.get())["status"]["health"]["verdict"] == "Working"
+
+
+async def test_removal_during_an_outage_of_the_operators_path_is_not_ready(env, published):
+    env.probe = lambda _target: ProbeResult("False", "AddressUnreachable", "connection refused")
+    await env.edit(ldap={"users": {"filter": "(ou=staff)"}})
+    await env.converge()
+    assert await env.reason("ConfigProjected") == "ConfigurationIgnored"
+
+
+async def test_starttls_that_the_directory_lacks_keeps_the_file(env, published):
+    works = env.probe
+    env.probe = lambda target: ProbeResult("False", "TLSFailed", "unsupported") if target.start_tls else works(target)
+    await env.secret("ca", **{"ca.crt": "only the probe reads this"})
+    await env.edit(ldap={"tls": {"caBundleSecretRef": {"name": "ca"}}})
+    await env.converge()
+    assert 'use_tls: "false"' in (await env.get())["status"]["heldChange"]["message"]
+    assert await env.files() == published
+
+    await env.edit(extraOptions={"use_tls": "false"})
+    await env.converge()
+    assert await env.reason("Ready") == "AllReady"
 
 
 async def test_outdated_file_is_reported_without_locking_the_account(env, published):

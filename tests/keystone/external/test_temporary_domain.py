@@ -112,4 +112,4 @@ async def test_enabled_as_text_holds_only_a_change_of_the_flag(env):
     await env.edit(extraOptions={"user_enabled_attribute": "active"})
     await env.converge()
     assert "OSSA-2026-007" in (await env.condition("ConfigProjected"))["message"]
-    assert "user_enabled_attribute" not in env.cloud.configs[env.cloud.domain_id("corp")]["ldap"]
+    assert env.cloud.configs[env.cloud.domain_id("corp")]["ldap"]["user_enabled_attribute"] == "nsAccountLock"

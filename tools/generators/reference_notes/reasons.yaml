@@ -31,6 +31,7 @@ AdoptionDiffers: The manifest would change the access or user IDs of what it ado
 SuspectedTypo: An edit replaces a role assignment with one that [looks misspelt](held-changes.md#roles). Correct it, or force the change.
 MappingRejected: A mapping rule [names a missing object](providers.md#names-that-do-not-exist). Correct the name, or create the object.
 RemovesAssignments: Mapping schema 3.0 would remove users' roles. [Move them to groups, or force the switch](providers.md#switch-to-30).
+ExcludesAccounts: 'Reading the [flag for disabled accounts](ldap.md#disabled-accounts) would stop a service account or the last administrator. Enable or replace it, or force the change.'
 RevokesRoles: '[Owning all roles](ldap.md#own-all-roles) would revoke some. Declare them, or force the change.'
 PublicEndpointUnsupported: A Keystone's new `bootstrap.publicEndpoint` would not work for a single sign-on backend that is in use. Correct it.
 UpgradePaused: A service that worked before the upgrade now fails. Repair it, or revert `spec.image`.

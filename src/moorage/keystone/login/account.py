@@ -8,7 +8,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend.clients.ldap.products import ACCOUNT_CONTROL, ACCOUNT_LOCK, Product
+from moorage.keystone.backend.clients.ldap.products import Product
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
 from moorage.keystone.inspection.reader import Entry
 
 from .steps import Reason, Step, failed, passed, unknown, warning

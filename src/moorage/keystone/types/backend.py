@@ -129,7 +129,8 @@ class LdapUsers(Model):
     )
     id_attribute: Annotated[str | None, Option("user_id_attribute")] = field(
         None,
-        doc="Attribute that identifies a user; Keystone's default is cn. A change is held back until forced.",
+        doc="Attribute that identifies a user; Keystone's default is cn. Required if nameAttribute is not cn."
+        " A change is held back until forced.",
         max_length=256,
     )
     name_attribute: Annotated[str | None, Option("user_name_attribute")] = field(
@@ -152,7 +153,8 @@ class LdapGroups(Model):
     )
     id_attribute: Annotated[str | None, Option("group_id_attribute")] = field(
         None,
-        doc="Attribute that identifies a group; Keystone's default is cn. A change is held back until forced.",
+        doc="Attribute that identifies a group; Keystone's default is cn. Required if nameAttribute is not cn."
+        " A change is held back until forced.",
         max_length=256,
     )
     name_attribute: Annotated[str | None, Option("group_name_attribute")] = field(
@@ -201,7 +203,9 @@ class Ldap(Model):
     read_only: bool = field(
         True, doc="Prevents Keystone from creating, changing or deleting users and groups in the directory."
     )
-    tls: LdapTls | None = field(None, doc="Verification of the directory's certificate.")
+    tls: LdapTls | None = field(
+        None, doc="Verification of the directory's certificate. With an ldap:// address, it turns STARTTLS on."
+    )
     pool: LdapPool | None = field(None, doc="Keystone's pool of connections to the directory.")
 
 
@@ -385,6 +389,18 @@ class DirectoryRejection(Model):
     probe_at: str | None = field(None, doc="Value of the moorage.internal/probe-at annotation at the last attempt.")
 
 
+class DisabledAccounts(Model):
+    """How the directory marks disabled accounts. Any user_enabled_* option in extraOptions takes precedence."""
+
+    attribute: str | None = field(None, doc="The attribute: userAccountControl, nsAccountLock or enabled.")
+    permanent_lock: bool | None = field(None, doc="Whether the server has OpenLDAP's pwdAccountLockedTime.")
+    would_exclude: tuple[str, ...] | None = field(
+        None,
+        doc="Disabled service accounts and last administrators. While there are any, every user counts as enabled.",
+        list_type="atomic",
+    )
+
+
 class LookupFailure(Model):
     """An ExternalKeystone's failure to find a directory user."""
 
@@ -394,6 +410,23 @@ class LookupFailure(Model):
     attempts: int = field(doc="Number of consecutive failures.", format="int32")
     retry_at: str = field(doc="Earliest time of the next attempt.", format="date-time")
     rewrite: bool | None = field(None, doc="Whether the settings are sent once more, to repair the stored password.")
+
+
+class Leaver(Model):
+    """A user who loses access through the published domain file."""
+
+    name: str = field(doc="The login name.")
+    group: str | None = field(None, doc="The group that they lose; absent if they lose their login.")
+
+
+class InstalledFile(Model):
+    """What is known about the domain file on an ExternalKeystone's hosts."""
+
+    search: dict[str, str] = field(doc="The last search options whose removals of access Keystone has shown.")
+    published: str | None = field(None, doc="Identifies the search options for which leavers were sought.")
+    leavers: tuple[Leaver, ...] | None = field(
+        None, doc="Users who keep their access until the published file is installed.", list_type="atomic"
+    )
 
 
 class DomainConfigStatus(Model):
@@ -406,6 +439,7 @@ class DomainConfigStatus(Model):
     writing: bool | None = field(None, doc="True while settings are tried in a temporary domain and then stored.")
     verified: bool | None = field(None, doc="Whether Keystone has ever found a directory user.")
     failure: LookupFailure | None = field(None, doc="The last failure. Preserves its backoff across restarts.")
+    installed: InstalledFile | None = field(None, doc="With domainConfig Files, whether a removal is still to install.")
 
 
 class ReplacedSearch(Model):
@@ -428,6 +462,7 @@ class Accepted(Model):
     forced: bool | None = field(
         None, doc='Whether the force-rollout annotation was already "true", so that it forces no further change of IDs.'
     )
+    start_tls: bool | None = field(None, alias="startTLS", doc="Whether spec.ldap.tls has turned STARTTLS on.")
     replaced_search: ReplacedSearch | None = field(None, doc="Lets a revert of the last LDAP edit roll out.")
     replaced_conditions: tuple[str, ...] | None = field(
         None,
@@ -491,6 +526,7 @@ class Status(Model):
         None,
         doc="Why the declared LDAP settings do not work. Preserves a hold and its backoff across operator restarts.",
     )
+    disabled_accounts: DisabledAccounts | None = field(None, doc="How the directory marks disabled accounts.")
     domain_config: DomainConfigStatus | None = field(None, doc="State of an LDAP backend of an ExternalKeystone.")
     adoption: Adoption | None = field(None, doc="Present if the backend adopts settings that were already in use.")
     accepted: Accepted | None = field(None, doc="The settings from which Keystone has derived user and group IDs.")

@@ -60,6 +60,7 @@ class SampledDirectory(ABC):
         self.options = sought["options"][name]
         self.likely_enabled = sought["likely_enabled"][name]
         self._known: dict[str, Person | None] = {}
+        self._supported = {"": True}
 
     @abstractmethod
     def search(self, base: str, scope: str, query: str, attribute: str, limit: int, seconds: int = 0) -> list[Found]:
@@ -149,13 +150,19 @@ class SampledDirectory(ABC):
 
     def _suspects(self, other: SampledDirectory) -> list[str]:
         """Search for users whom the other options exclude. A sample of a large directory would rarely have one."""
-        admitted = self.query("user", self.likely_enabled)
-        admitted_by_other = other.query("user", other.likely_enabled)
-        if admitted == admitted_by_other:
+        if self.query("user", self.likely_enabled) == other.query("user", other.likely_enabled):
             return []
 
-        condition = f"{self.likely_enabled}(!{admitted_by_other})"
+        admitted_by_other = other.query("user", self._if_supported(other.likely_enabled))
+        condition = f"{self._if_supported(self.likely_enabled)}(!{admitted_by_other})"
         return self._user_values(condition, self.options["user_name_attribute"], _SUSPECTS, _SCAN_SECONDS)
+
+    def _if_supported(self, condition: str) -> str:
+        """Drop a condition on an attribute that the server lacks. Neither it nor its negation would match anybody."""
+        if condition not in self._supported:
+            either = f"(|{condition}(!{condition}))"
+            self._supported[condition] = bool(self._user_values(either, self.options["user_name_attribute"], 1))
+        return condition if self._supported[condition] else ""
 
     def _user_values(self, condition: str, attribute: str, limit: int, seconds: int = 0) -> list[str]:
         base, scope = self.options["user_tree_dn"], self.options["query_scope"]

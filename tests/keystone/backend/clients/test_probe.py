@@ -26,6 +26,7 @@ from moorage.keystone.backend.clients.ldap.probe import probe, refused
 from moorage.keystone.backend.clients.ldap.result import ProbeResult as Found
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
 from moorage.keystone.backend.rollout import ldap_probing
+from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
 from moorage.keystone.backend.settings.ldap.variant import BindCredentials
 from moorage.keystone.types.backend import KIND
 from moorage.runtime.context import ReconcileContext
@@ -181,7 +182,7 @@ def test_only_entries_with_the_name_attribute_count(served: Directory, kind: str
 
 
 @pytest.mark.e2e
-def test_an_enabled_attribute_that_the_defaults_invert_is_reported(tmp_path):
+def test_an_enabled_attribute_is_detected_and_its_inversion_reported(tmp_path):
     def probed(**extra):
         obj = with_field("ldap.users", {"treeDN": f"ou=people,{CORP}"})
         obj["spec"]["ldap"] |= {"url": running.url, "groups": None}
@@ -197,8 +198,9 @@ def test_an_enabled_attribute_that_the_defaults_invert_is_reported(tmp_path):
         with running.connection() as connection:
             attributes = {"cn": "off", "sn": "off", "enabled": "FALSE"}
             connection.add(f"cn=off,ou=people,{CORP}", ["inetOrgPerson", "extensibleObject"], attributes)
-        assert probed().reason == "EnabledFlagInverted"
-        assert "user_enabled_invert" in probed().message
+        assert probed().disabled_accounts.attribute == "enabled"
+        assert probed(**EVERYONE_ENABLED).reason == "EnabledFlagInverted"
+        assert "user_enabled_invert" in probed(**EVERYONE_ENABLED).message
         assert probed(user_enabled_invert="false").status == "True"
 
 

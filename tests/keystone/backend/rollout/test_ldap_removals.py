@@ -61,6 +61,10 @@ PARTS = {
 }
 
 
+def test_flag_that_replaces_the_detected_one_is_no_removal():
+    assert gate(edited({}, FLAG | TYPO, {"disabledAccounts": {"attribute": "nsAccountLock"}})).removal is None
+
+
 @pytest.mark.parametrize(
     ("cause", "status"), [(TYPO, {}), ({"user_id_attribute": "mail"}, {"heldChange": None})], ids=["stored", "new IDs"]
 )

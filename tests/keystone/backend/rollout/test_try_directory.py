@@ -20,7 +20,7 @@ from moorage.keystone.backend.clients.ldap.estimate import estimate
 from moorage.keystone.backend.clients.ldap.target import target_of
 from moorage.keystone.backend.rollout.ldap_trial import script_files
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
-from moorage.keystone.backend.settings.ldap.variant import ENABLED_DEFAULTS
+from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
 from moorage.keystone.service.directory_trials import SCRIPTS
 from moorage.openstack.scripts.access_change import AccessChange, change_of
 from moorage.openstack.trial.job import script
@@ -135,12 +135,12 @@ EDITS = {
     "a narrower filter": ({}, {"user_filter": "(!(uid=u1999))"}, "1 of 26", False),
     "a filter that also excludes the branch": (SUB, {"user_filter": "(uid=u*)"}, "'late(1)'", False),
     "a lost filter, with one outsider": ({"user_filter": "(!(uid=u1000))"}, {}, "gain a login ('u1000')", True),
-    "a lost lock flag": (SUB | {"user_enabled_attribute": "title"} | ENABLED_DEFAULTS, SUB, "'late(1)'", True),
+    "a lost lock flag": (SUB | {"user_enabled_attribute": "title"} | EVERYONE_ENABLED, SUB, "'late(1)'", True),
     "a wider scope": ({}, SUB, "gain a login ('late(1)')", False),
     "a hidden group": ({}, {"group_filter": "(cn=other)"}, "'staff'", True),
     "fewer members": ({}, BY_ID, "'u1998'", False),
     "a group of enabled users": ({}, ENABLED_GROUP, "24 of 26", False),
-    "a lock flag": (SUB, SUB | {"user_enabled_attribute": "title"} | ENABLED_DEFAULTS, "'late(1)'", False),
+    "a lock flag": (SUB, SUB | {"user_enabled_attribute": "title"} | EVERYONE_ENABLED, "'late(1)'", False),
 }
 
 

@@ -85,7 +85,7 @@ def test_denied_option_is_refused_in_every_spelling(pair: tuple[str, str]) -> No
 
 
 def test_unreserved_option_is_refused_only_beside_its_field(monkeypatch: pytest.MonkeyPatch) -> None:
-    option = TypedOption(("users", "filter"), "spec.ldap.users.filter", "group_desc_attribute", reserved=False)
+    option = TypedOption(("users", "filter"), "spec.ldap.users.filter", "group_attribute_ignore", reserved=False)
     monkeypatch.setattr("moorage.keystone.backend.settings.ldap.variant.OPTIONS", (*OPTIONS, option))
     obj = with_field("extraOptions", {option.name: "cn"})
     assert admit(obj)[1] == []

@@ -9,6 +9,7 @@ from tests.real.directory import CORP
 
 from moorage.keystone.backend.settings.compare.edits import risky_edits
 from moorage.keystone.backend.settings.compare.ldap_options import access_warnings
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK
 from moorage.keystone.backend.settings.mappings.rule_edits import rule_edit_warnings
 from moorage.keystone.types.backend import KIND
 from moorage.keystone.types.federation import DEFAULT_SCOPES, MappingLocal, MappingRule
@@ -147,16 +148,18 @@ def test_only_the_needed_options_are_tested(before, after, names):
     assert edit.sections == {name: every[name] for name in names.split()}
 
 
+NO_FLAG = {"user_enabled_invert": "false"}
 MASK = {"user_enabled_mask": "2", "user_enabled_default": "512"}
 
 
 @pytest.mark.parametrize(
     ("before", "after", "loses", "gains"),
     [
-        (FLAG, {}, False, True),
+        (FLAG, NO_FLAG, False, True),
+        (FLAG, {}, True, True),
         (MASK | FLAG, MASK, False, True),
         (only("(a=1)"), {}, False, True),
-        ({}, FLAG, True, False),
+        (NO_FLAG, FLAG, True, False),
         (SUB, {}, True, False),
         (only("(!(b=1))"), only("(!(|(b=1)(b=2)))"), True, False),
         (SUB, SUB | {"user_tree_dn": f"ou=staff,ou=people,{CORP}"}, True, False),
@@ -185,7 +188,9 @@ WARNINGS = {
     "one alternative less": (only("(|(b=1)(b=2))"), only("(b=1)"), [FILTER]),
     "one more exclusion": (only("(!(b=1))"), only("(!(|(b=1)(b=2)))"), [FILTER]),
     "a first flag": (SUB, SUB | FLAG, ["spec.extraOptions[user_enabled_attribute]"]),
-    "a lost flag": (FLAG, {}, ["[user_enabled_attribute]: was removed", "every user counts", "disabled users"]),
+    "a lost flag": (FLAG, {}, ["[user_enabled_attribute]: was removed", "default, nsAccountLock,", "disabled users"]),
+    "a lost flag without a default": (FLAG, NO_FLAG, ["was removed", "every user counts", "disabled users"]),
+    "a lost flag that is the default": (dict(ACCOUNT_LOCK.options), {}, None),
     "a lost part of a flag": (FLAG | {"user_enabled_default": "false"}, FLAG, ["default, true,", "disabled users"]),
     "a lost scope without a flag": (SUB, {}, ["default, one,"]),
     "a name in mixed case": ({}, {"user_name_attribute": "displayName"}, ["changes to displayName"]),

@@ -1,4 +1,4 @@
-"""Admission warns about user_enabled_* options with which Keystone misreads who is enabled."""
+"""Admission refuses, or warns about, user_enabled_* options with which Keystone misreads who is enabled."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from moorage.keystone.backend.settings.ldap import variant as ldap
 from moorage.keystone.types.backend import Spec
 
 
-def warnings(options):
+def findings(options):
     spec = {
         "keystoneRef": {"name": "keystone"},
         "domain": {"name": "lab"},
@@ -23,19 +23,36 @@ def warnings(options):
 
 
 @pytest.mark.parametrize(
-    ("options", "fix"),
+    ("options", "option", "line"),
     [
-        ({"attribute": "nsAccountLock", "invert": "true"}, "user_enabled_default"),
-        ({"attribute": "nsAccountLock"}, "user_enabled_invert"),
-        ({"attribute": "userAccountControl"}, "user_enabled_mask"),
-        ({"attribute": "userAccountControl", "mask": "2"}, "user_enabled_default"),
-        ({"attribute": "active", "default": "yes"}, "user_enabled_default"),
+        ({"attribute": "nsAccountLock", "invert": "true"}, "invert", 'user_enabled_default: "false"'),
+        ({"attribute": "nsAccountLock"}, "attribute", 'user_enabled_invert: "true"'),
+        ({"attribute": "loginDisabled"}, "attribute", 'user_enabled_invert: "true"'),
+        ({"attribute": "nsAccountLock", "mask": "0"}, "attribute", 'user_enabled_invert: "true"'),
+        ({"attribute": "userAccountControl"}, "attribute", 'user_enabled_mask: "2"'),
+        ({"mask": "2"}, "mask", 'user_enabled_attribute: "userAccountControl"'),
     ],
 )
-def test_a_misread_flag_names_the_option_to_set(options, fix):
-    (warning,) = warnings(options)
+def test_options_that_misread_every_directory_are_refused(options, option, line):
+    (error,) = findings(options)
+
+    assert error.path == f"spec.extraOptions[user_enabled_{option}]"
+    assert line in error.detail
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"attribute": "userAccountControl", "mask": "2"},
+        {"attribute": "active", "default": "yes"},
+        {"attribute": "retired", "invert": "true"},
+    ],
+)
+def test_options_that_misread_only_entries_without_the_attribute_draw_a_warning(options):
+    (warning,) = findings(options)
+
     assert warning.startswith("spec.extraOptions:")
-    assert fix in warning
+    assert "user_enabled_default" in warning
 
 
 @pytest.mark.parametrize(
@@ -49,4 +66,4 @@ def test_a_misread_flag_names_the_option_to_set(options, fix):
     ],
 )
 def test_correct_options_get_no_warning(options):
-    assert warnings(options) == []
+    assert findings(options) == []

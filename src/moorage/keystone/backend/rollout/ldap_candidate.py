@@ -11,15 +11,19 @@ from moorage.core.meta import Key
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
 from moorage.keystone.backend.render import Projection, project, secret_names
-from moorage.keystone.backend.settings.ldap.variant import credentials
+from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
+from moorage.keystone.backend.settings.ldap.defaults import completed_options
+from moorage.keystone.backend.settings.ldap.variant import conf_key, credentials
 from moorage.keystone.backend.settings.render_inputs import STAND_IN, Data, Fault, RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
+from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
 
 from .ldap_files import MountedConfig, mounted_config
 from .ldap_trial import DirectoryTrial, trial_of
 from .observe_files import ldap_files
+from .reverts import options_edit
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +35,7 @@ class Candidate:
         replaces: the mounted configuration, if it differs and the rollout is not forced.
         is_first: its file is not mounted or published yet, and the rollout is not forced.
         settings: identifies only the LDAP settings and their Secrets, if they replace others.
+        edit: compares their options with those that they replace.
         trial: their test in a Job, if they replace those of a deployed Keystone.
         is_removal: they add one part of a held edit to the settings in effect.
     """
@@ -41,13 +46,14 @@ class Candidate:
     replaces: MountedConfig | None
     is_first: bool = False
     settings: str = ""
+    edit: OptionsEdit | None = None
     trial: DirectoryTrial | None = None
     is_removal: bool = False
 
     @property
     def must_pass(self) -> bool:
         """Whether the settings need a passed test even during an outage. Other edits may be its repair."""
-        return self.is_removal or (self.trial is not None and self.trial.edit.omits_restriction)
+        return self.is_removal or (self.edit is not None and self.edit.must_pass)
 
     @property
     def is_change(self) -> bool:
@@ -72,7 +78,8 @@ def candidate_of(
     if bind.password == STAND_IN:
         return ProbeResult("Unknown", "ProbeNotPossible", "the directory is not checked without the bind Secret")
     ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
-    target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
+    options = completed_options(ldap, backend.spec.extra_options, backend.status.disabled_accounts)
+    target = target_of(ldap, options, bind, (ca or {}).get("ca.crt"))
     annotations = backend.metadata.annotations or {}
     revision = revision_of(ctx, backend)
     forced = is_forced(annotations, revision, accepts_true=True)
@@ -86,21 +93,24 @@ def candidate_of(
 
     settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
     candidate = Candidate(backend, target, revision, replaces, settings=settings, is_removal=inputs.is_removal)
-    return replace(candidate, trial=_trial_of(candidate, replaces, desired or project(backend, inputs), ctx.now()))
+    return _with_edit(candidate, replaces, desired or project(backend, inputs), ctx.now())
 
 
-def _trial_of(
-    candidate: Candidate, mounted: MountedConfig, desired: Projection, now: datetime
-) -> DirectoryTrial | None:
-    """Return the trial for the desired files, or None for an ExternalKeystone, a fault or already mounted files.
+def _with_edit(candidate: Candidate, mounted: MountedConfig, desired: Projection, now: datetime) -> Candidate:
+    """Add the comparison with the mounted options, and the trial for a deployed Keystone.
 
-    A renewal of the domain needs no trial. It changes only a comment, which `mounted` already has.
+    A renewal of the domain needs neither. It changes only a comment, which `mounted` already has.
     """
     backend = candidate.backend
-    if backend.spec.keystone_ref.is_external or isinstance(desired, Fault) or desired.stands_in(mounted.files):
-        return None
+    if isinstance(desired, Fault) or desired.stands_in(mounted.files):
+        return candidate
 
-    return trial_of(backend, candidate.target, mounted.files, desired.files, now)
+    name = conf_key(backend.spec.domain.name)
+    served, declared = (read_ini(files[name].decode())["ldap"] for files in (mounted.files, desired.files))
+    edit = options_edit(backend, served, declared, now)
+    if backend.spec.keystone_ref.is_external:
+        return replace(candidate, edit=edit)
+    return replace(candidate, edit=edit, trial=trial_of(backend, candidate.target, edit, mounted.files, desired.files))
 
 
 def mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend.settings.ldap.trust import implies_start_tls
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS, OWNED, BindCredentials, ca_key, conf_key
 from moorage.keystone.backend.settings.render_inputs import Data
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap
@@ -38,6 +39,8 @@ def mounted_config(domain: str, mounted: Data, desired: Data) -> MountedConfig |
         return None
     lines += [line for line in desired[key].splitlines(keepends=True) if line.startswith(b"#")]
     extra = {name: value for name, value in options.items() if name not in OWNED}
+    if implies_start_tls(ldap, extra):  # a file has no implied options
+        extra["use_tls"] = "false"
     return MountedConfig({**mounted, key: b"".join(lines)}, ldap, extra, credentials, ca)
 
 

@@ -13,9 +13,9 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, combined, is_forced
 from moorage.core.health import PROBE_AT
 from moorage.keystone.backend.settings import causes
-from moorage.keystone.backend.settings.compare.effects import Effect
+from moorage.keystone.backend.settings.compare.effects import Effect, enables_everyone
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
-from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX, uses_enabled_defaults
+from moorage.keystone.backend.settings.ldap.disabled_accounts import enabled_options, uses_enabled_defaults
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
 from .removals import with_fields
@@ -66,7 +66,7 @@ def next_removal(
     failed = next((rejection.fields for rejection in rejections), ())
     blames_secret = any(path.endswith("SecretRef") for path in held.fields)
 
-    for path, spec in _narrowed(accepted.spec, declared.spec):
+    for path, spec in _narrowed(accepted.spec, declared.spec, reads_flag=declared.status.disabled_accounts is not None):
         is_whole_edit = (spec.ldap, spec.extra_options) == (declared.spec.ldap, declared.spec.extra_options)
         is_held_itself = is_whole_edit and not blames_secret
         if path not in failed and not is_held_itself:
@@ -86,8 +86,11 @@ def _stored_hold(backend: KeystoneIdentityBackend) -> HeldChange | None:
     return held
 
 
-def _narrowed(running: Spec, declared: Spec) -> Iterator[tuple[str, Spec]]:
-    """Yield each field that removes access, and the running settings with that removal."""
+def _narrowed(running: Spec, declared: Spec, *, reads_flag: bool) -> Iterator[tuple[str, Spec]]:
+    """Yield each field that removes access, and the running settings with that removal.
+
+    `reads_flag` means that the directory has a flag for disabled accounts. Reading another one could enable them.
+    """
     edit = OptionsEdit.between(running, declared)
 
     if query := _narrower_filter(edit, "user"):
@@ -95,8 +98,9 @@ def _narrowed(running: Spec, declared: Spec) -> Iterator[tuple[str, Spec]]:
     if "group_tree_dn" in edit.served and (query := _narrower_filter(edit, "group")):
         yield path_of("group_filter"), _with_search(running, "groups", filter=query)
 
-    flag = {name: value for name, value in (declared.extra_options or {}).items() if name.startswith(ENABLED_PREFIX)}
-    if uses_enabled_defaults(running.extra_options or {}) and edit.changes_enabled_flag and flag:
+    flag = enabled_options(declared.extra_options or {})
+    has_no_flag = uses_enabled_defaults(running.extra_options or {}) and not reads_flag
+    if flag and has_no_flag and edit.changes_enabled_flag and not enables_everyone(edit.after):
         options = (running.extra_options or {}) | flag
         yield path_of(min(flag)), running.model_copy(update={"extra_options": options})
 

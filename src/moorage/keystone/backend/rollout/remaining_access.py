@@ -12,7 +12,7 @@ from moorage.keystone.backend.settings.assignments import assignments_of
 from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
 from moorage.keystone.backend.settings.compare.fields import changed_fields
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
-from moorage.keystone.backend.settings.ldap.variant import ENABLED_PREFIX
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ENABLED_PREFIX
 from moorage.keystone.mapping.rules import keystone_rules, value_entries
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 

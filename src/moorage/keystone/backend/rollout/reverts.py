@@ -5,12 +5,14 @@ Reverting an edit that added a line omits that line. Only for a short time is th
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend.settings.compare.ldap_options import search_of
+from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, search_of
+from moorage.keystone.backend.settings.ldap.disabled_accounts import uses_enabled_defaults
 from moorage.keystone.types.backend import KeystoneIdentityBackend, ReplacedSearch, Spec
 
 from .identity_gate import accepted_backend
@@ -31,6 +33,15 @@ def is_revert(backend: KeystoneIdentityBackend, now: datetime) -> bool:
     if replaced is None or now >= datetime.fromisoformat(replaced.until):
         return False
     return replaced.digest == _digest(backend.spec)
+
+
+def options_edit(
+    backend: KeystoneIdentityBackend, served: Mapping[str, str], declared: Mapping[str, str], now: datetime
+) -> OptionsEdit:
+    """Compare two `[ldap]` sections of a backend, with what its status knows about the served one."""
+    accepted = accepted_backend(backend)
+    had_default_flag = accepted is not None and uses_enabled_defaults(accepted.spec.extra_options or {})
+    return OptionsEdit(served, declared, backend.spec, is_revert(backend, now), had_default_flag)
 
 
 def _stored(backend: KeystoneIdentityBackend) -> ReplacedSearch | None:

@@ -37,6 +37,8 @@ TRIAL_FAILED: Final = "TrialFailed"
 REMOVAL_REJECTED: Final = "RemovalRejected"
 """A part of a held LDAP edit that only removes access has failed its own test."""
 
+EXCLUDES_ACCOUNTS: Final = "ExcludesAccounts"
+"""Only the reading of the directory's flag for disabled accounts is held back."""
 REMOVES_ASSIGNMENTS: Final = "RemovesAssignments"
 """Only the mapping's schema version is held back."""
 REVOKES_ROLES: Final = "RevokesRoles"

@@ -1,5 +1,5 @@
 case: ''
-asserts: ''
+asserts: balanced parentheses
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -1,5 +1,5 @@
 case: B03
-asserts: ''
+asserts: user_enabled_attribute
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -57,14 +57,8 @@ spec:
     query_scope: sub
     # A referral that Keystone follows can make logins fail.
     chase_referrals: "false"
-    # Disabling an account also stops its application credentials.
-    user_enabled_attribute: nsAccountLock
-    user_enabled_invert: "true"
-    user_enabled_default: "false"
     # Read long lists in pages.
     page_size: "500"
-    # Paged searches reconnect only when a connection expires.
-    pool_connection_lifetime: "60"
     # Keystone sees only a group's direct members. group_ad_nesting is only for Active Directory.
   # Nested groups have their own entries. When the nesting changes, update this list or run `init` again.
   groups:

@@ -59,8 +59,6 @@ spec:
     chase_referrals: "false"
     # Read long lists in pages.
     page_size: "500"
-    # Paged searches reconnect only when a connection expires.
-    pool_connection_lifetime: "60"
     # Keystone sees only a group's direct members. group_ad_nesting is only for Active Directory.
   # Nested groups have their own entries. When the nesting changes, update this list or run `init` again.
   groups:

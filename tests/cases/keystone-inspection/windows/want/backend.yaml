@@ -57,14 +57,8 @@ spec:
     query_scope: sub
     # A referral that Keystone follows can make logins fail.
     chase_referrals: "false"
-    # Disabling an account also stops its application credentials.
-    user_enabled_attribute: userAccountControl
-    user_enabled_mask: "2"
-    user_enabled_default: "512"
     # Read long lists in pages.
     page_size: "1000"
-    # Paged searches reconnect only when a connection expires.
-    pool_connection_lifetime: "60"
     # Members of nested groups get the outer group's roles.
     group_ad_nesting: "true"
   groups:

@@ -5,7 +5,8 @@ Keystone's API has no bounded list of users or members, and a plan must not crea
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, Final
 
@@ -42,13 +43,26 @@ def estimate(server: Target, edit: OptionsEdit) -> Samples | None:
     """Return None if the directory fails a search. This blocks, and binds once."""
     sought = sought_in(edit)
     try:
-        with bound(server, server.urls[0]) as connection:
-            product = read_root_entry(connection).product
-            connection.raise_exceptions = False
-            connection.auto_range = False  # Active Directory would get one request for every 1,500 members
-            return compare(sought, partial(_Directory, connection, product, sought))
+        with _opened(server, sought) as directory:
+            return compare(sought, directory)
     except ConnectionFailed:
         return None
+
+
+def excluded_users(server: Target, edit: OptionsEdit, names: Iterable[str]) -> set[str]:
+    """Return the names that cannot log in after the edit. This blocks, binds once, and raises ConnectionFailed."""
+    with _opened(server, sought_in(edit)) as directory:
+        declared = directory("domain")
+        return {name for name in names if declared.person(name) is None}
+
+
+@contextmanager
+def _opened(server: Target, sought: Sought) -> Iterator[Callable[[str], SampledDirectory]]:
+    with bound(server, server.urls[0]) as connection:
+        product = read_root_entry(connection).product
+        connection.raise_exceptions = False
+        connection.auto_range = False  # Active Directory would get one request for every 1,500 members
+        yield partial(_Directory, connection, product, sought)
 
 
 def sought_in(edit: OptionsEdit) -> Sought:

@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_CONTROL, ACCOUNT_LOCK
+
 if TYPE_CHECKING:
     from ldap3 import Connection
 
@@ -34,22 +36,6 @@ class Product(StrEnum):
     OTHER = "LDAP"
 
 
-@dataclass(frozen=True, slots=True)
-class DisabledFlag:
-    """The attribute that marks a disabled account, and the `[ldap]` options with which Keystone reads it."""
-
-    attribute: str
-    options: Mapping[str, str]
-
-
-ACCOUNT_CONTROL: Final = DisabledFlag(
-    "userAccountControl",
-    {"user_enabled_attribute": "userAccountControl", "user_enabled_mask": "2", "user_enabled_default": "512"},
-)
-ACCOUNT_LOCK: Final = DisabledFlag(
-    "nsAccountLock",
-    {"user_enabled_attribute": "nsAccountLock", "user_enabled_invert": "true", "user_enabled_default": "false"},
-)
 DISABLED_FLAGS: Final = {
     Product.ACTIVE_DIRECTORY: ACCOUNT_CONTROL,
     Product.FREEIPA: ACCOUNT_LOCK,

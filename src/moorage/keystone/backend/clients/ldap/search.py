@@ -13,14 +13,16 @@ from ldap3.core import results
 from ldap3.core.exceptions import LDAPException, LDAPInvalidFilterError
 
 from moorage.core.remote_errors import redact
+from moorage.keystone.types.backend import DisabledAccounts
 
+from .detection import detect
 from .limits import limit_advice, list_limit
 from .probe_errors import DEFINITE_RESULTS, referral
-from .products import Product, read_root_entry
+from .products import Product, RootEntry, read_root_entry
 from .result import Impact, ProbeResult
 from .sample import SAMPLE as SAMPLE
 from .sample import likely_enabled
-from .settings_faults import settings_faults
+from .settings_faults import SettingsFault, flag_faults, settings_faults
 from .target import Target, Tree
 
 _GUID_BYTES: Final = 16
@@ -30,6 +32,14 @@ DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching"
 def search(connection: Connection, target: Target, url: str) -> ProbeResult:
     """Search on a bound connection. `url` is the address to show in failure messages."""
     connection.raise_exceptions = False
+    root = read_root_entry(connection)
+    detected = detect(connection, target, root)
+    return replace(_sample(connection, target, url, root, detected), disabled_accounts=detected)
+
+
+def _sample(
+    connection: Connection, target: Target, url: str, root: RootEntry, detected: DisabledAccounts | None
+) -> ProbeResult:
     users = _find(connection, target, target.users)
     if isinstance(users, ProbeResult):
         return replace(users, message=f"{url}: {users.message}")
@@ -51,19 +61,23 @@ def search(connection: Connection, target: Target, url: str) -> ProbeResult:
     if result.status != "True":
         return result
 
-    result = _with_faults(connection, target, url, result, entry["dn"])
+    faults = [
+        *settings_faults(connection, target, root, result.user, entry["dn"], has_groups=not result.impact),
+        *flag_faults(target, detected.attribute if detected else None),
+    ]
+    result = _with_faults(url, result, faults)
     if target.tries_list and result.responds and len(users) >= SAMPLE:
-        return replace(result, list_warning=_list_warning(connection, target))
+        return replace(result, list_warning=_list_warning(connection, target, root))
     return result
 
 
-def _list_warning(connection: Connection, target: Target) -> str:
+def _list_warning(connection: Connection, target: Target, root: RootEntry) -> str:
     """Return a warning if the server's size limit cuts the list of users short, or else "".
 
     Errors are ignored, because a list that is too slow says nothing about logins.
     """
     with suppress(LDAPException, OSError):
-        if read_root_entry(connection).product is Product.ACTIVE_DIRECTORY:
+        if root.product is Product.ACTIVE_DIRECTORY:
             return ""
 
         scope = SUBTREE if target.subtree else LEVEL
@@ -72,17 +86,8 @@ def _list_warning(connection: Connection, target: Target) -> str:
     return ""
 
 
-def _with_faults(connection: Connection, target: Target, url: str, result: ProbeResult, user_dn: str) -> ProbeResult:
+def _with_faults(url: str, result: ProbeResult, faults: list[SettingsFault]) -> ProbeResult:
     """Replace a success with the faults of the settings, if there are any."""
-    if target.inverts_enabled and _has_enabled_flags(connection, target):
-        message = (
-            "users have an `enabled` attribute and Keystone inverts it, so disabled users can log in and enabled ones"
-            ' cannot: in spec.extraOptions, set user_enabled_invert to "false" and user_enabled_default to "true"'
-        )
-        # The lowest impact that holds a change back: users without the attribute can still log in.
-        return ProbeResult("False", "EnabledFlagInverted", f"{url}: {message}", Impact.NO_GROUPS)
-
-    faults = list(settings_faults(connection, target, result.user, user_dn, has_groups=not result.impact))
     if not faults:
         return result
 
@@ -94,12 +99,6 @@ def _with_faults(connection: Connection, target: Target, url: str, result: Probe
         message=f"{url}: {'; '.join(messages)}",
         impact=max(result.impact, faults[0].impact),
     )
-
-
-def _has_enabled_flags(connection: Connection, target: Target) -> bool:
-    tree = Tree("users", target.base, target.query, "enabled")
-    flags = _names(connection, target, tree, f"(&{tree.query}(enabled=*))")
-    return isinstance(flags, list) and any(flags)
 
 
 def _first_user(connection: Connection, target: Target) -> dict[str, Any]:

@@ -12,9 +12,11 @@ from ldap3 import LEVEL, NO_ATTRIBUTES, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.utils.conv import escape_filter_chars
 
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ENABLED, FLAGS, as_lines
+
 from .limits import PAGE_REFUSALS
-from .products import ACCOUNT_CONTROL, ACCOUNT_LOCK, DISABLED_FLAGS, DisabledFlag, RootEntry, read_root_entry
-from .result import PAGE_SIZE_REFUSED, Impact
+from .products import RootEntry
+from .result import FLAG_INVERTED, PAGE_SIZE_REFUSED, Impact
 from .target import Target, Tree
 
 _IN_CHAIN: Final = "1.2.840.113556.1.4.1941"
@@ -35,10 +37,9 @@ class _Response(NamedTuple):
 
 
 def settings_faults(
-    connection: Connection, target: Target, user: str, user_dn: str, *, has_groups: bool
+    connection: Connection, target: Target, root: RootEntry, user: str, user_dn: str, *, has_groups: bool
 ) -> Iterator[SettingsFault]:
     """Check the searches that a login of this user causes. Faults that stop logins come first."""
-    root = read_root_entry(connection)
     directory = _Directory(connection, target)
     groups = target.groups if has_groups else None
 
@@ -60,7 +61,6 @@ def settings_faults(
 
     if target.chase_referrals is None:
         yield from _referrals([kind for kind, response in responses.items() if response.has_references])
-    yield from _disabled_flag(directory, root)
 
 
 class _Directory(NamedTuple):
@@ -134,30 +134,20 @@ def _referrals(kinds: list[str]) -> Iterator[SettingsFault]:
         yield SettingsFault("ReferralsFollowed", message, Impact.NO_GROUPS)
 
 
-def _disabled_flag(directory: _Directory, root: RootEntry) -> Iterator[SettingsFault]:
-    """Report settings that ignore the attribute with which the directory disables users.
+def flag_faults(target: Target, attribute: str | None) -> Iterator[SettingsFault]:
+    """Report options that ignore or invert the attribute with which the directory disables users.
 
-    This only warns, because logins work and such settings are common.
+    Ignoring it only warns, because logins work and the manifest asks for it.
     """
-    target = directory.target
-    flag = DISABLED_FLAGS.get(root.product) or _flag_in_use(directory)
-    if flag is None or target.respects(flag.attribute):
+    flag = FLAGS.get(attribute or "")
+    if flag is None:
         return
 
-    options = ", ".join(f'{name} to "{value}"' for name, value in flag.options.items())
-    message = (
-        f"the settings ignore {flag.attribute}, so a disabled user keeps their tokens and application credentials:"
-        f" in spec.extraOptions, set {options}"
-    )
-    yield SettingsFault("DisabledFlagIgnored", message, Impact.NONE)
-
-
-def _flag_in_use(directory: _Directory) -> DisabledFlag | None:
-    """Detect the directory's flag for disabled users from the attributes that its users have.
-
-    A proxy hides the product, but not its attributes.
-    """
-    users = directory.target.users
-    if not directory.search(users, f"(|({ACCOUNT_CONTROL.attribute}=*)({ACCOUNT_LOCK.attribute}=*))").has_entries:
-        return None
-    return ACCOUNT_CONTROL if directory.search(users, f"({ACCOUNT_CONTROL.attribute}=*)").has_entries else ACCOUNT_LOCK
+    fix = f"in spec.extraOptions, remove the user_enabled_* options, or write {as_lines(flag.options)}"
+    if flag is ENABLED and target.inverts_enabled:
+        why = "Keystone inverts the users' attribute `enabled`, so disabled users can log in and enabled ones cannot"
+        # The lowest impact that holds a change back: users without the attribute can still log in.
+        yield SettingsFault(FLAG_INVERTED, f"{why}: {fix}", Impact.NO_GROUPS)
+    elif flag is not ENABLED and not target.respects(flag.attribute):
+        why = f"the settings ignore {flag.attribute}, so a disabled user keeps their tokens and application credentials"
+        yield SettingsFault("DisabledFlagIgnored", f"{why}: {fix}", Impact.NONE)

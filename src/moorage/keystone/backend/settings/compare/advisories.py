@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
+from moorage.core.invisible import escaped
 from moorage.keystone.backend.settings.ldap.options import TRUE_WORDS
-from moorage.keystone.backend.settings.ldap.variant import uses_enabled_defaults
 from moorage.keystone.types.backend import Spec
 from moorage.openstack.releases import Version, major_of_tag, version_of_tag
+from moorage.schema.fielderror import FieldError, forbidden
 
 
 class Advisory(NamedTuple):
@@ -41,6 +42,7 @@ ADVISORIES: Final = (
     Advisory("CVE-2026-80184", "delegated tokens can escape their project", _DELEGATED_TOKENS_FIXED),
     Advisory("CVE-2026-90460", "delegated tokens can change their owner's credentials", _DELEGATED_TOKENS_FIXED),
 )
+_ENABLED_ATTRIBUTE: Final = "spec.extraOptions[user_enabled_attribute]"
 _STALE_GROUPS_FIXED: Final = ((28, 0, 1),)
 
 
@@ -48,8 +50,8 @@ def warnings(spec: Spec, keystone: str, tag: str) -> Iterator[str]:
     """Yield the warnings for a backend of the Keystone with this name and image tag."""
     extra = spec.extra_options or {}
     if spec.type == "LDAP":
-        if not uses_enabled_defaults(extra) and (why := enabled_flag_warning(extra, keystone, tag)):
-            yield f"spec.extraOptions[user_enabled_attribute]: {why}"
+        if why := enabled_flag_warning(extra, keystone, tag):
+            yield f"{_ENABLED_ATTRIBUTE}: {why}"
     elif version_of_tag(tag) and (fixed := first_fixed(tag, _RESCOPING_FIXED)):
         yield (
             f"spec.keystoneRef: Keystone {keystone} has version {tag}, in which federated users keep access after they"
@@ -67,14 +69,22 @@ def warnings(spec: Spec, keystone: str, tag: str) -> Iterator[str]:
         )
 
 
+def errors(spec: Spec, keystone: str, tag: str) -> Iterator[FieldError]:
+    """Refuse a flag that this exact release is known to misread. A tag that names only a series may have the fix."""
+    if spec.ldap and version_of_tag(tag) and (why := enabled_flag_warning(spec.extra_options or {}, keystone, tag)):
+        yield forbidden(_ENABLED_ATTRIBUTE, why)
+
+
 def enabled_flag_warning(ldap: Mapping[str, str], keystone: str, tag: str) -> str:
     """Explain that Keystone reads the text FALSE as true with these `[ldap]` options, or return ""."""
     if converts_enabled_flag(ldap) or not (fixed := first_fixed(tag, ENABLED_FLAG.fixes)):
         return ""
     lets = "lets" if version_of_tag(tag) else "may let"
+    attribute = escaped(ldap["user_enabled_attribute"])
     return (
         f"Keystone {keystone} has version {tag}, which {lets} users log in who are disabled in the directory"
-        f" (OSSA-2026-007, CVE-2026-40683): upgrade to {fixed} or later, or exclude those users with the user filter"
+        f" (OSSA-2026-007, CVE-2026-40683): upgrade to {fixed} or later,"
+        f" or replace the option with the user filter (!({attribute}=FALSE))"
     )
 
 
@@ -82,7 +92,8 @@ def converts_enabled_flag(ldap: Mapping[str, str]) -> bool:
     """Whether every release turns the attribute's text into a Boolean with these `[ldap]` options."""
     masked = ldap.get("user_enabled_mask", "").strip().strip("+0")
     switches = (ldap.get(name, "").lower() for name in ("user_enabled_invert", "user_enabled_emulation"))
-    return bool(masked) or any(value in TRUE_WORDS for value in switches)
+    has_default_name = ldap.get("user_enabled_attribute", "enabled") == "enabled"
+    return has_default_name or bool(masked) or any(value in TRUE_WORDS for value in switches)
 
 
 def first_fixed(tag: str, fixes: tuple[Version, ...]) -> str:

@@ -11,15 +11,18 @@ from functools import cached_property
 from typing import Final
 
 from moorage.core.invisible import escaped
-from moorage.keystone.backend.settings.ldap.stored import effective_options
-from moorage.keystone.backend.settings.ldap.variant import (
-    ENABLED_DEFAULTS,
+from moorage.keystone.backend.settings.ldap.defaults import completed_options
+from moorage.keystone.backend.settings.ldap.disabled_accounts import (
     ENABLED_PREFIX,
-    OPTIONS,
-    BindCredentials,
-    section,
+    EVERYONE_ENABLED,
+    enabled_options,
+    stated_filter,
+    uses_enabled_defaults,
 )
-from moorage.keystone.types.backend import Spec
+from moorage.keystone.backend.settings.ldap.stored import effective_options, is_encrypted
+from moorage.keystone.backend.settings.ldap.trust import PLAIN_TEXT_LINE, implies_start_tls
+from moorage.keystone.backend.settings.ldap.variant import OPTIONS, BindCredentials, section
+from moorage.keystone.types.backend import DisabledAccounts, Spec
 from moorage.openstack.scripts.access_change import AccessChange
 
 from .effects import Effect, enables_everyone, of_option
@@ -42,18 +45,22 @@ _NO_CREDENTIALS: Final = BindCredentials("", "")
 class OptionsEdit:
     """The `[ldap]` section in effect, and the one that `spec` declares.
 
-    `is_revert` means that the edit returns to the search from before the last rollout.
+    `is_revert` means that the edit returns to the search from before the last rollout. `had_default_flag` means that
+    the manifest of the served section had no `user_enabled_*` option.
     """
 
     served: Mapping[str, str] = field(repr=False)
     declared: Mapping[str, str] = field(repr=False)
     spec: Spec
     is_revert: bool = False
+    had_default_flag: bool = False
 
     @classmethod
     def between(cls, old: Spec, new: Spec) -> OptionsEdit:
         """Compare two manifests of an LDAP backend, without their Secrets."""
-        return cls(_section_of(old), _section_of(new), new)
+        return cls(
+            section_of(old), section_of(new), new, had_default_flag=uses_enabled_defaults(old.extra_options or {})
+        )
 
     @cached_property
     def before(self) -> dict[str, str]:
@@ -76,15 +83,45 @@ class OptionsEdit:
         stated = {option.name for option in OPTIONS if option.value(self.spec.ldap) is not None}
         stated |= (self.spec.extra_options or {}).keys()
 
-        enabled = {name: value for name, value in self.served.items() if name.startswith(ENABLED_PREFIX)}
-        ours = ENABLED_DEFAULTS if enabled == ENABLED_DEFAULTS else {}
-        dropped = self.served.keys() - stated - ours.keys()
+        dropped = self.served.keys() - stated - self._served_defaults
         return [name for name in self.changed if name in dropped]
 
     @property
+    def _served_defaults(self) -> set[str]:
+        """The served options that Moorage has added."""
+        flag = enabled_options(self.served)
+        if not self.had_default_flag and flag != EVERYONE_ENABLED:
+            return set()
+        return {*flag} if stated_filter(self.served.get("user_filter", "")) else {*flag, "user_filter"}
+
+    @property
     def omits_restriction(self) -> bool:
-        """Whether a lost line may let more users in. Such an edit must pass its test, even during an outage."""
+        """Whether a lost line may let more users in."""
         return any(Effect.WIDENS_ACCESS in self.effects(name) for name in self.omitted)
+
+    @property
+    def starts_tls_by_default(self) -> bool:
+        """Whether a connection in plain text gets STARTTLS only because a CA is named."""
+        assert self.spec.ldap is not None
+        return not is_encrypted(self.served) and implies_start_tls(self.spec.ldap, self.spec.extra_options or {})
+
+    @property
+    def must_pass(self) -> bool:
+        """Whether the edit needs a passed test even during an outage, because nobody wrote its change."""
+        return self.omits_restriction or self.starts_tls_by_default
+
+    @property
+    def lost_lines(self) -> list[str]:
+        """The omitted options that hold the edit back where it cannot be tested. A revert may only remove access."""
+        if self.is_revert and not any(Effect.WIDENS_ACCESS in self.effects(name) for name in self.changed):
+            return []
+        return [name for name in self.omitted if self.effects(name) - {Effect.CHANGES_USER_IDS}]
+
+    def with_tls_advice(self, why: str) -> str:
+        """Add to the explanation of a failed test the line that keeps a connection without STARTTLS."""
+        if not self.starts_tls_by_default:
+            return why
+        return f"{why}. STARTTLS is on because spec.ldap.tls names a CA. {PLAIN_TEXT_LINE}"
 
     @property
     def changes_enabled_flag(self) -> bool:
@@ -107,7 +144,7 @@ class OptionsEdit:
     @property
     def restored(self) -> dict[str, str]:
         """The declared options, as they would be with the omitted ones."""
-        ours = ENABLED_DEFAULTS.keys() - (self.spec.extra_options or {}).keys()
+        ours = enabled_options(self.declared).keys() - (self.spec.extra_options or {}).keys()
         replaces_ours = any(name.startswith(ENABLED_PREFIX) for name in self.omitted)
         return self._with_served({*self.omitted, *(ours if replaces_ours else ())})
 
@@ -133,11 +170,15 @@ class OptionsEdit:
         else:
             return f"{change.losses}. Correct the settings, or remove those groups from spec.groups"
 
+        return f"{effect}, because the edit {self.omissions(self.omitted, intent)}"
+
+    def omissions(self, names: Collection[str], intent: str) -> str:
+        """List omitted options with their defaults, and say what to write. `intent` starts the last sentence."""
         omitted = ", ".join(
-            f"{path_of(name)} (now {escaped(self.served[name])}, default {self.shown(name)})" for name in self.omitted
+            f"{path_of(name)} (now {escaped(_as_stated(name, self.served[name]))}, default {self.shown(name)})"
+            for name in names
         )
-        fix = f"Restore the omitted lines. {intent}, set the default explicitly"
-        return f"{effect}, because the edit omits {omitted}. {fix}"
+        return f"omits {omitted}. Restore the omitted lines. {intent}, set the default explicitly"
 
     def warnings(self, change: AccessChange) -> dict[str, str]:
         """Return the events for a change that rolls out, by reason."""
@@ -150,12 +191,16 @@ class OptionsEdit:
 
     def shown(self, name: str) -> str:
         """Return an option's new value as the user would write it. No filter is the same as one that always matches."""
-        value = self.declared.get(name) or self.after.get(name, "")
+        value = _as_stated(name, self.declared.get(name) or self.after.get(name, ""))
         return escaped(value) or ("(objectClass=*)" if name.endswith("_filter") else "none")
 
     def _with_served(self, names: Collection[str]) -> dict[str, str]:
         others = {name: value for name, value in self.declared.items() if name not in names}
         return others | {name: value for name, value in self.served.items() if name in names}
+
+
+def _as_stated(option: str, value: str) -> str:
+    return stated_filter(value) if option == "user_filter" else value
 
 
 def path_of(option: str) -> str:
@@ -164,13 +209,17 @@ def path_of(option: str) -> str:
 
 def search_of(spec: Spec) -> dict[str, str]:
     """Return the options that decide which entries Keystone finds."""
-    options = effective_options({"ldap": _section_of(spec)})
+    return search_options(effective_options({"ldap": section_of(spec)}))
+
+
+def search_options(options: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in options.items() if name.startswith(_SEARCH_PREFIXES)}
 
 
-def _section_of(spec: Spec) -> dict[str, str]:
+def section_of(spec: Spec, detected: DisabledAccounts | None = None) -> dict[str, str]:
+    """Return a manifest's `[ldap]` section, without the contents of its Secrets."""
     assert spec.ldap is not None
-    return section(spec.ldap, spec.extra_options or {}, _NO_CREDENTIALS, None)
+    return section(spec.ldap, completed_options(spec.ldap, spec.extra_options, detected), _NO_CREDENTIALS, None)
 
 
 def access_warnings(old: Spec, new: Spec) -> Iterator[str]:

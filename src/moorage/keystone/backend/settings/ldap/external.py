@@ -10,17 +10,13 @@ from moorage.keystone.types.backend import Ldap
 from moorage.schema.fielderror import FieldError, forbidden
 
 from .options import KNOWN, WRITABLE
-from .trust import trust_conflict, uses_tls, verifies_certificate
+from .trust import PLAIN_TEXT_LINE, implies_start_tls, trust_conflict, uses_tls, verifies_certificate
 
 if TYPE_CHECKING:
     from moorage.keystone.types.external import Spec as ExternalSpec
 
 FILE_ONLY: Final = frozenset({"connection_timeout", "group_ad_nesting", "randomize_urls"})
 """Options that Keystone's domain configuration API refuses."""
-TIMEOUT_OPTIONS: Final = {"use_pool": "true", "pool_connection_timeout": "10"}
-"""Without these, a silent directory blocks one of the cloud's workers for each request."""
-PAGING_OPTIONS: Final = {"pool_connection_lifetime": "60"}
-"""A paged search never reconnects, so after the directory restarts, logins fail until the pooled connections expire."""
 _SHARED: Final = "libldap applies it to every directory of the cloud"
 
 
@@ -30,10 +26,8 @@ def errors(ldap: Ldap, extra: Mapping[str, str], keystone: ExternalSpec | None) 
     if keystone is None:
         return
     if uses_tls(ldap, extra) and not keystone.ldap_ca_file:
-        yield forbidden(
-            "spec.ldap.url",
-            "TLS needs a CA bundle on the Keystone hosts: name it in spec.ldapCAFile of the ExternalKeystone",
-        )
+        why = "TLS needs a CA bundle on the Keystone hosts: name it in spec.ldapCAFile of the ExternalKeystone"
+        yield forbidden("spec.ldap.url", f"{why}. {PLAIN_TEXT_LINE}" if implies_start_tls(ldap, extra) else why)
     if keystone.domain_config == "API":
         yield from _api_errors(ldap, extra)
 
@@ -43,11 +37,7 @@ def section(values: Mapping[str, str], keystone: ExternalSpec, *, tls: bool) -> 
     dropped = WRITABLE | {"tls_cacertfile", "tls_cacertdir"}
     kept = {name: value for name, value in values.items() if name not in dropped}
     trust = {"tls_cacertfile": keystone.ldap_ca_file} if tls and keystone.ldap_ca_file else {}
-    return connection_defaults(values.get("page_size", "")) | kept | trust
-
-
-def connection_defaults(page_size: str) -> dict[str, str]:
-    return TIMEOUT_OPTIONS | (PAGING_OPTIONS if page_size.strip(" 0") else {})
+    return kept | trust
 
 
 def _process_wide(ldap: Ldap, extra: Mapping[str, str]) -> Iterator[FieldError]:

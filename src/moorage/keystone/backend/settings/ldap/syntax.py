@@ -1,4 +1,4 @@
-"""Warn about `[ldap]` values that cannot work or that weaken security.
+"""Find `[ldap]` values that cannot work or that weaken security.
 
 The grammars follow RFC 4512 (names), 4514 (DNs) and 4515 (filters). ldap3's parsers would add 150 ms to `lint`, and
 they reject spaces that servers accept. Keystone embeds a filter as `(&(name=x)<filter>(objectClass=y))`.
@@ -27,18 +27,23 @@ _OPTIONAL: Final = ("user_description_attribute", "group_desc_attribute")
 _VERIFIED: Final = ("demand", "hard")
 
 
-def value_warning(option: str, value: str) -> str:
-    """Explain what is wrong with a value and how to fix it, or return ""."""
+def syntax_fault(option: str, value: str) -> str:
+    """Explain why a value cannot work and how to fix it, or return ""."""
     if option == "suffix" or option.endswith("_tree_dn"):
         return "" if _DN.fullmatch(value) else "is not a DN: write one such as ou=people,dc=example,dc=org"
     if option.endswith("_filter"):
-        return _filter_warning(value)
+        return _filter_fault(value)
     if option in _OPTIONAL and not value:
         return ""
     if option.endswith(_NAMES):
         return (
             "" if _NAME.fullmatch(value) else "is not an attribute or object class name, such as uid or inetOrgPerson"
         )
+    return ""
+
+
+def value_warning(option: str, value: str) -> str:
+    """Explain how a value weakens security, or return ""."""
     if option == "tls_req_cert" and value.lower() not in _VERIFIED:
         return (
             "lets an attacker impersonate the directory and read passwords,"
@@ -70,7 +75,7 @@ def _unescape(escape: re.Match[bytes]) -> bytes:
     return bytes.fromhex(escape[1].decode()) if len(escape[1]) == 2 else escape[1]
 
 
-def _filter_warning(value: str) -> str:
+def _filter_fault(value: str) -> str:
     depth = 0
     for char in value:
         if char == ")":

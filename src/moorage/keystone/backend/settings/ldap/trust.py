@@ -14,10 +14,21 @@ from .options import TRUE_WORDS
 
 SYSTEM_CA_DIR: Final = "/etc/ssl/certs"
 """The directory of public CA certificates in the Keystone image."""
+USE_TLS: Final = "spec.extraOptions[use_tls]"
+PLAIN_TEXT_LINE: Final = 'To send passwords in plain text, write use_tls: "false" in spec.extraOptions'
+
+
+def implies_start_tls(ldap: Ldap, extra: Mapping[str, str]) -> bool:
+    """Whether STARTTLS is on only because a CA is named. Keystone refuses STARTTLS with an ldaps:// address."""
+    return ldap.tls is not None and "use_tls" not in extra and "ldaps://" not in ldap.url.lower()
+
+
+def uses_start_tls(ldap: Ldap, extra: Mapping[str, str]) -> bool:
+    return implies_start_tls(ldap, extra) or extra.get("use_tls", "").lower() in TRUE_WORDS
 
 
 def uses_tls(ldap: Ldap, extra: Mapping[str, str]) -> bool:
-    return ldap.url.lower().startswith("ldaps") or extra.get("use_tls", "").lower() in TRUE_WORDS
+    return ldap.url.lower().startswith("ldaps") or uses_start_tls(ldap, extra)
 
 
 def verifies_certificate(extra: Mapping[str, str]) -> bool:

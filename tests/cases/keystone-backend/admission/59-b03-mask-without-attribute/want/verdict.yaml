@@ -1,4 +1,4 @@
-refusedBy: ''
-errors: []
-warnings:
-- 'spec.extraOptions: user_enabled_mask has no effect without user_enabled_attribute'
+refusedBy: webhook
+errors:
+- 'spec.extraOptions[user_enabled_mask]: Invalid value: "2": user_enabled_mask needs the attribute that it applies to; add user_enabled_attribute: "userAccountControl"'
+warnings: []

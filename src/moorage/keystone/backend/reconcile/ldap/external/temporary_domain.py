@@ -17,11 +17,11 @@ from moorage.keystone.backend.clients.ldap.target import split_urls
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import ANY_NAME, DIRECTORY_ERRORS, find_member, find_user
 from moorage.keystone.backend.reconcile.state import domain_id_of
-from moorage.keystone.backend.rollout.reverts import is_revert
+from moorage.keystone.backend.rollout.reverts import options_edit
 from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.api_config import section_of
-from moorage.keystone.backend.settings.ldap.external import TIMEOUT_OPTIONS
+from moorage.keystone.backend.settings.ldap.defaults import TIMEOUT_OPTIONS
 from moorage.keystone.backend.settings.ldap.stored import effective_options
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, NotConnected, Refused, ServerFailed
@@ -49,8 +49,8 @@ def temporary_domain_name(state: DirectoryState) -> str:
 def edit_of(state: DirectoryState, directory: ConfigState) -> OptionsEdit:
     """Compare the stored settings with the desired ones."""
     assert directory.desired is not None
-    sections = section_of(directory.stored or {}), section_of(directory.desired.visible)
-    return OptionsEdit(*sections, state.served.spec, is_revert(state.served, directory.now))
+    served, declared = section_of(directory.stored or {}), section_of(directory.desired.visible)
+    return options_edit(state.served, served, declared, directory.now)
 
 
 async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:

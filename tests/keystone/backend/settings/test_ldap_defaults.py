@@ -1,0 +1,224 @@
+"""An LDAP backend is safe with only its required fields, and one line chooses the other behaviour."""
+
+import pytest
+from tests.keystone.backend.settings.test_admission import admit
+
+from moorage.keystone.backend.clients.ldap.result import ProbeResult
+from moorage.keystone.backend.rollout import identity_gate
+from moorage.keystone.backend.rollout.ldap_detection import awaits_record, detected
+from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, section_of
+from moorage.keystone.backend.settings.ldap.disabled_accounts import (
+    ACCOUNT_CONTROL,
+    ACCOUNT_LOCK,
+    ENABLED,
+    EVERYONE_ENABLED,
+    NOT_LOCKED,
+    enabled_options,
+)
+from moorage.keystone.types.backend import KIND, DisabledAccounts
+
+CA = {"tls": {"caBundleSecretRef": {"name": "ca"}}}
+LOCK = DisabledAccounts(permanent_lock=True)
+USE_TLS = "spec.extraOptions[use_tls]"
+
+
+def manifest(users=None, extra=None, **ldap):
+    required = {
+        "url": "ldap://directory.test",
+        "bindCredentialsSecretRef": {"name": "bind"},
+        "suffix": "dc=test",
+        "users": {"treeDN": "ou=people,dc=test", **(users or {})},
+    }
+    spec = {"keystoneRef": {"name": "keystone"}, "domain": {"name": "corp"}, "type": "LDAP", "ldap": required | ldap}
+    return {
+        "apiVersion": f"{KIND.group}/{KIND.version}",
+        "kind": KIND.kind,
+        "metadata": {"name": "corp", "namespace": "openstack"},
+        "spec": spec | ({"extraOptions": extra} if extra else {}),
+    }
+
+
+def spec_of(*arguments, **fields):
+    return KIND.parse(manifest(*arguments, **fields)).spec
+
+
+def refused(obj, old=None, parent=None):
+    return [error.path for error in admit(obj, old, parent=parent)[1]]
+
+
+@pytest.mark.parametrize(
+    ("users", "found", "options"),
+    [
+        ({}, None, ACCOUNT_LOCK.options),
+        ({"objectClass": "user"}, None, ACCOUNT_CONTROL.options),
+        ({"idAttribute": "sAMAccountName"}, None, ACCOUNT_CONTROL.options),
+        ({"nameAttribute": "userPrincipalName"}, None, ACCOUNT_CONTROL.options),
+        ({}, DisabledAccounts(attribute="userAccountControl"), ACCOUNT_CONTROL.options),
+        ({"objectClass": "user"}, DisabledAccounts(attribute="nsAccountLock"), ACCOUNT_LOCK.options),
+        ({}, DisabledAccounts(attribute="enabled"), ENABLED.options),
+        ({}, DisabledAccounts(attribute="nsAccountLock", would_exclude=("nova",)), EVERYONE_ENABLED),
+    ],
+)
+def test_detected_flag_outranks_the_one_that_the_manifest_suggests(users, found, options):
+    assert enabled_options(section_of(spec_of(users), found)) == options
+
+
+@pytest.mark.parametrize(
+    ("stated", "rendered"),
+    [(None, NOT_LOCKED), ("(a=1)", f"(&(a=1){NOT_LOCKED})"), (f"(&{NOT_LOCKED}(a=1))", f"(&{NOT_LOCKED}(a=1))")],
+)
+def test_permanent_lock_extends_the_user_filter(stated, rendered):
+    assert section_of(spec_of({"filter": stated}), LOCK)["user_filter"] == rendered
+
+
+def test_stated_flag_replaces_every_default():
+    section = section_of(spec_of(extra=EVERYONE_ENABLED), DisabledAccounts(attribute="enabled", permanent_lock=True))
+
+    assert enabled_options(section) == EVERYONE_ENABLED
+    assert "user_filter" not in section
+
+
+@pytest.mark.parametrize(
+    ("stored", "found", "record"),
+    [
+        ({}, None, {}),
+        ({"permanentLock": True}, None, {"permanentLock": True}),
+        ({"permanentLock": True}, {}, {}),
+        ({}, {"permanentLock": True}, {"permanentLock": True}),
+        ({"attribute": "enabled"}, {}, {"attribute": "enabled"}),
+        ({"attribute": "enabled"}, {"attribute": "nsAccountLock"}, {"attribute": "nsAccountLock"}),
+        ({"attribute": "enabled", "wouldExclude": ["nova"]}, {}, {"attribute": "enabled", "wouldExclude": ["nova"]}),
+    ],
+)
+def test_record_follows_the_directory_and_outlasts_an_outage(stored, found, record):
+    status = {"status": {"disabledAccounts": stored}}
+    finding = None if found is None else DisabledAccounts.model_validate(found)
+    probed = ProbeResult("True", "DirectoryAnswers", "", disabled_accounts=finding)
+    backend = KIND.parse(manifest() | status)
+
+    assert detected(backend, probed).to_wire() == record
+    assert awaits_record(backend, probed) == (record != stored)
+    assert not awaits_record(KIND.parse(manifest(extra=EVERYONE_ENABLED) | status), probed)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "omitted"),
+    [
+        (spec_of(), spec_of(extra=EVERYONE_ENABLED), []),
+        (spec_of({"filter": "(a=1)"}), spec_of(), ["user_filter"]),
+        (spec_of(extra=dict(ACCOUNT_LOCK.options)), spec_of(extra=EVERYONE_ENABLED), ["user_enabled_attribute"]),
+    ],
+)
+def test_only_what_the_manifest_had_stated_is_a_lost_line(old, new, omitted):
+    edit = OptionsEdit(section_of(old, LOCK), section_of(new, LOCK), new, had_default_flag=not old.extra_options)
+
+    assert edit.omitted == edit.lost_lines == omitted
+
+
+@pytest.mark.parametrize(
+    ("old", "lost"),
+    [(spec_of(extra={"query_scope": "sub"}), []), (spec_of({"filter": "(a=1)"}), ["user_filter"])],
+)
+def test_untested_revert_may_only_remove_access(old, lost):
+    assert OptionsEdit(section_of(old), section_of(spec_of()), spec_of(), is_revert=True).lost_lines == lost
+
+
+@pytest.mark.parametrize(
+    ("spec", "use_tls"),
+    [
+        (spec_of(**CA), "true"),
+        (spec_of(extra={"use_tls": "false"}, **CA), "false"),
+        (spec_of(url="ldaps://directory.test", **CA), None),
+        (spec_of(), None),
+    ],
+)
+def test_ca_turns_starttls_on(spec, use_tls):
+    assert section_of(spec).get("use_tls") == use_tls
+
+
+def test_starttls_that_nobody_wrote_must_pass_its_test():
+    plain = section_of(spec_of())
+    implied, stated = spec_of(**CA), spec_of(extra={"use_tls": "true"}, **CA)
+
+    assert OptionsEdit(plain, section_of(implied), implied).must_pass
+    assert not OptionsEdit(plain, section_of(stated), stated).must_pass
+    assert not OptionsEdit(section_of(implied), section_of(implied), implied).must_pass
+
+
+def edited(old, new, **record):
+    accepted = identity_gate.record(KIND.parse(old)).to_wire() | record
+    return identity_gate.gate(KIND.parse(new | {"status": {"accepted": accepted}}))
+
+
+@pytest.mark.parametrize("old", [manifest(**CA), manifest(extra={"use_tls": "true"})])
+def test_lost_line_does_not_end_starttls(old):
+    served, held, _ = edited(old, manifest())
+
+    assert held.fields == (USE_TLS,)
+    assert section_of(served.spec)["use_tls"] == "true"
+    assert edited(old, manifest(extra={"use_tls": "false"})).held is None
+    assert edited(old, manifest(url="ldaps://directory.test")).held is None
+
+
+def test_settings_that_never_had_starttls_do_not_get_it_during_a_hold():
+    served, held, _ = edited(manifest(**CA), manifest({"idAttribute": "uid"}, **CA), startTLS=None)
+
+    assert held.fields == ("spec.ldap.users.idAttribute",)
+    assert section_of(served.spec)["use_tls"] == "false"
+
+
+@pytest.mark.parametrize(
+    ("spec", "timeouts"),
+    [
+        (spec_of(), {"pool_connection_timeout": "10"}),
+        (spec_of(extra={"pool_connection_timeout": "-1"}), {"pool_connection_timeout": "-1"}),
+        (spec_of(pool={"enabled": False}), {"connection_timeout": "10"}),
+    ],
+)
+def test_connection_has_a_timeout(spec, timeouts):
+    assert {name: value for name, value in section_of(spec).items() if name.endswith("timeout")} == timeouts
+
+
+def keystone(tag):
+    return {"metadata": {"name": "keystone"}, "spec": {"image": {"tag": tag}}}
+
+
+BOTH_SCHEMES = {"url": "ldaps://one.test,ldap://two.test", **CA}
+TEXT_FLAG = {"user_enabled_attribute": "active"}
+
+
+@pytest.mark.parametrize(
+    ("obj", "path"),
+    [
+        (manifest({"nameAttribute": "uid"}), "spec.ldap.users.idAttribute"),
+        (manifest(groups={"treeDN": "dc=test", "nameAttribute": "sAMAccountName"}), "spec.ldap.groups.idAttribute"),
+        (manifest({"filter": "uid=ann"}), "spec.ldap.users.filter"),
+        (manifest({"treeDN": "people"}), "spec.ldap.users.treeDN"),
+        (manifest(extra={"user_enabled_attribute": "nsAccountLock"}), "spec.extraOptions[user_enabled_attribute]"),
+        (manifest(**BOTH_SCHEMES), "spec.ldap.url"),
+        (manifest(extra=TEXT_FLAG), "spec.extraOptions[user_enabled_attribute]"),
+    ],
+)
+def test_harmful_value_is_refused_only_when_it_is_new(obj, path):
+    parent = keystone("27.0.0")
+    relabelled = obj | {"metadata": obj["metadata"] | {"labels": {"team": "cloud"}}}
+
+    assert set(refused(obj, parent=parent)) == {path}
+    assert set(refused(obj, manifest(), parent)) == {path}
+    assert refused(relabelled, obj, parent) == []
+
+
+@pytest.mark.parametrize(
+    ("obj", "tag"),
+    [
+        (manifest(), "27.0.0"),
+        (manifest({"nameAttribute": "CN"}), "30.0.0"),
+        (manifest({"nameAttribute": "uid", "idAttribute": "cn"}), "30.0.0"),
+        (manifest(extra={"use_tls": "false"}, **BOTH_SCHEMES), "30.0.0"),
+        (manifest(extra=TEXT_FLAG), "27.0.1"),
+        (manifest(extra=TEXT_FLAG), "2025.1"),
+        (manifest(extra={"user_enabled_invert": "false"}), "27.0.0"),
+    ],
+)
+def test_stated_or_harmless_value_is_admitted(obj, tag):
+    assert refused(obj, parent=keystone(tag)) == []
