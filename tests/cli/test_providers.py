@@ -62,7 +62,7 @@ def test_lint_admits_a_project_in_another_domain(moorage):
         ("claim-name-no-hint", 1, "write HTTP_OIDC_EMAIL"),
         ("saml-uri-attribute-names", 1, "attributeAliases"),
         ("expired-inline-metadata-lint", 0, "2020-01-01"),
-        ("invert-without-default", 0, "user_enabled_default"),
+        ("invert-without-default", 1, "user_enabled_default"),
         ("passphrase-exec", 0, "starts with exec:"),
     ],
 )
