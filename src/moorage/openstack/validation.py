@@ -48,8 +48,6 @@ def default_database(database: JsonObject) -> None:
         database.setdefault("port", 5432 if database.get("engine") == "PostgreSQL" else 3306)
     if "embedded" not in database:
         database.setdefault("credentialsMode", "Static")
-    if isinstance(database.get("tls"), dict):
-        database["tls"].setdefault("mode", "require")
 
 
 def check_resources(path: str, resources: Resources | None, field: str = "resources") -> Iterator[FieldError]:

@@ -9,6 +9,7 @@ from moorage.core.meta import JsonObject, ResourceType, key_of
 if TYPE_CHECKING:
     from .context import ReconcileContext
 
+LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _HANDOVER_MANAGER: Final = "moorage-handover"
 _REPLACED: Final = ("f:spec", "f:data")
 

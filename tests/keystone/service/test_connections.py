@@ -1,5 +1,6 @@
 """A changed database or cache reaches pods only after its trial. tests/e2e/drill runs the trials themselves."""
 
+import json
 from datetime import timedelta
 
 import pytest
@@ -12,11 +13,13 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import Key
 from moorage.core.secret_data import secret_data
+from moorage.keystone.service import admission
 from moorage.keystone.types.service import KIND
 from moorage.openstack.database_tls import mode_of
 from moorage.openstack.jobs import INPUT_HASH
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 from moorage.openstack.trial.results import Outcome, Results
+from moorage.runtime.field_ownership import LAST_APPLIED
 
 pytestmark = pytest.mark.slow
 
@@ -320,3 +323,33 @@ async def test_lost_tls_lines_are_held(env, lost, default, consent):
         await edit(env, database={"tls": {"mode": default}})
         await finish_trial(env, failed=False)
     assert await running_mode(env) == default
+
+
+def test_admission_stores_no_tls_mode():
+    tls = {"caBundleSecretRef": {"name": "ca"}}
+    assert admission.default({"spec": {"database": {"host": "db", "tls": tls}}})["spec"]["database"]["tls"] == tls
+
+
+@pytest.mark.parametrize(
+    ("owned", "applied", "stays"),
+    [
+        ({"f:caBundleSecretRef": {}}, {}, False),
+        ({"f:caBundleSecretRef": {}, "f:mode": {}}, {}, True),
+        ({"f:caBundleSecretRef": {}}, {"mode": "require"}, True),
+        (None, {}, True),
+    ],
+    ids=["defaulted", "stated", "stated by client-side apply", "untracked"],
+)
+async def test_stored_default_mode_gives_way_to_the_ca(env, owned, applied, stays):
+    await edit(env, database={"tls": {"mode": "require"}})
+    await finish_trial(env, failed=False)
+
+    fields = {"f:spec": {"f:database": {"f:tls": owned} if owned else {"f:host": {}}}}
+    entry = {"manager": "user", "operation": "Apply", "apiVersion": KIND.resource.api_version, "fieldsType": "FieldsV1"}
+    annotations = {LAST_APPLIED: json.dumps({"spec": {"database": {"tls": applied}}})}
+    metadata = {"managedFields": [entry | {"fieldsV1": fields}], "annotations": annotations}
+    await env.client.patch(KIND.resource, env.key, {"metadata": metadata})
+    await env.drive()
+
+    assert ("mode" in (await env.keystone())["spec"]["database"]["tls"]) == stays
+    assert (TRIALS[0] in await names(env, JOB)) != stays

@@ -10,9 +10,8 @@ from moorage.app.connection.cluster import FIELD_MANAGER
 from moorage.core.meta import JsonObject, ResourceType, annotations_of, key_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict
-from moorage.runtime.field_ownership import union
+from moorage.runtime.field_ownership import LAST_APPLIED, union
 
-LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _SERVER_SIDE: Final = (FIELD_MANAGER, "Apply")
 _CLIENT_SIDE: Final = ("kubectl-client-side-apply", "Update")
 _CONFLICT_RETRIES: Final = 5

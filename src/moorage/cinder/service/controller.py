@@ -15,6 +15,7 @@ from moorage.core.meta import JsonObject, Key, controller_of, key_of, text_at, v
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.external.protection import protect_database
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
+from moorage.openstack.migrations import drop_defaulted_tls_mode
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.pruning_guard import PruningGuard
@@ -116,6 +117,7 @@ _INDICES: Final = (
 async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> None:
     if obj is not None:
         await protect_database(ctx.client, obj)
+        await drop_defaulted_tls_mode(ctx, KIND.resource, obj)
     await _PRUNING.annotate(ctx, key, obj)
 
 

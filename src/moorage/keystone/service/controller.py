@@ -11,6 +11,7 @@ from moorage.keystone.types.service import KIND, PROFILE
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.external.protection import protect_database
 from moorage.openstack.kinds import PVC, SECRET
+from moorage.openstack.migrations import drop_defaulted_tls_mode
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.pruning_guard import PruningGuard
@@ -32,6 +33,7 @@ _PRUNING: Final = PruningGuard(PROFILE.common_labels, (PVC, SECRET))
 async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> None:
     if obj is not None:
         await protect_database(ctx.client, obj)
+        await drop_defaulted_tls_mode(ctx, KIND.resource, obj)
         if set(FINALIZERS) & set(obj["metadata"].get("finalizers") or ()):
             await protect_backups(ctx, obj)
     await _PRUNING.annotate(ctx, key, obj)
