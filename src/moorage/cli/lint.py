@@ -25,10 +25,17 @@ from moorage.core.printable import printable
     shell_complete=completers.paths,
 )
 @click.option("--prune", is_flag=True, help="Warn about objects that are only in --old, which a sync would delete.")
+@click.option("--upgrade", is_flag=True, help="Also list the lines to write before you upgrade to this release.")
 @click.option("--strict", is_flag=True, help="Treat warnings as errors.")
 @output_option
 def command(
-    paths: tuple[str, ...], filenames: tuple[str, ...], old: tuple[str, ...], prune: bool, strict: bool, output: Output
+    paths: tuple[str, ...],
+    filenames: tuple[str, ...],
+    old: tuple[str, ...],
+    prune: bool,
+    upgrade: bool,
+    strict: bool,
+    output: Output,
 ) -> None:
     """Validate manifests without a server.
 
@@ -46,7 +53,7 @@ def command(
         raise click.UsageError("--prune needs the previous manifests; add --old")
 
     try:
-        result = lint_files(all_paths(filenames, paths), old, prune=prune)
+        result = lint_files(all_paths(filenames, paths), old, prune=prune, upgrade=upgrade)
     except InputError as error:
         if output is Output.json:
             print_json(unreadable(str(error)), one_line=True)

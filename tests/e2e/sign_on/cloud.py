@@ -120,8 +120,8 @@ def run_with_link(argv, open_link, **options):
 
 
 @contextmanager
-def sign_on_cloud(folder, *, quick=True):
-    """Without `quick`, the manifest stays as `init` wrote it."""
+def sign_on_cloud(folder, *, quick=True, prepare=None):
+    """Without `quick`, the manifest stays as `init` wrote it. `prepare` can edit the cloud before its first apply."""
     port = free_port(GATEWAY)
     published = free_port()
     cloud = SignOnCloud(folder, Authority(), f"https://{GATEWAY}:{port}")
@@ -143,6 +143,8 @@ def sign_on_cloud(folder, *, quick=True):
         if quick:
             with cloud.editing("keystone.yaml") as spec:
                 spec |= QUICK
+        if prepare:
+            prepare(cloud)
         cloud.apply()
 
         cloud.moorage("keystone credentials -n openstack --out admin.yaml")

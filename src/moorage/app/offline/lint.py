@@ -25,10 +25,11 @@ _REMOVED = "is only in the old manifests, so a sync that prunes would delete it"
 _PLAIN_METADATA = frozenset({"name", "namespace"})
 
 
-def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False) -> LintResult:
+def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False, upgrade: bool = False) -> LintResult:
     """Lint the manifests in `paths` as an update of those in `old`.
 
-    `prune` declares that `paths` is complete, so that objects found only in `old` would be deleted.
+    `prune` declares that `paths` is complete, so that objects found only in `old` would be deleted. `upgrade` adds
+    the lines to write before an upgrade.
     """
     given, notes, overrides = manifest_files.load(paths)
     notes += map(_overridden, overrides)
@@ -36,6 +37,9 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
     result = lint_manifests(given, [item.object for item in stored])
 
     findings = list(result.findings)
+    if upgrade:
+        findings += _upgrade_warnings(given)
+
     notes += _curly_quotes(given)
     kept = {(item.kind, item.key) for item in given}
     for item in stored:
@@ -47,6 +51,19 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False)
             notes.append(Note(item.file, f"{item.kind} {item.key.name} {_REMOVED}"))
 
     return result._replace(findings=tuple(findings), notes=tuple(notes))
+
+
+def _upgrade_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
+    """Admit the manifests as stored objects, so that a value which is refused when new hides no other line."""
+    from .upgrade import upgrade_warnings  # loads Keystone's models
+
+    stored = _admit(given, [item.object for item in given])
+    places = {(item.kind, item.key): item for item in given}
+
+    for obj in (*stored.admitted, *stored.others):
+        if item := places.get((obj["kind"], Manifest("", 0, obj).key)):
+            for path, message in upgrade_warnings(obj):
+                yield _finding(item, "warning", path, "Upgrade", message)
 
 
 def _curly_quotes(given: Sequence[Manifest]) -> Iterator[Note]:

@@ -4,7 +4,7 @@ import pytest
 from tests.keystone.external.federated import oidc, saml
 
 from moorage.keystone.backend.rollout.identity_gate import accepted_backend, gate, record
-from moorage.keystone.backend.settings.compare.provider_defaults import unprotected_values
+from moorage.keystone.backend.settings.compare.provider_defaults import default_protections
 from moorage.keystone.backend.settings.federation.desired import rules_of
 from moorage.keystone.types.backend import FORCE_ROLLOUT, KIND
 
@@ -101,8 +101,8 @@ def test_protection_that_is_not_in_effect_is_held(manifest, values):
     served = gate(backend).backend
 
     assert held_fields(backend) == list(values)
-    assert unprotected_values(backend.spec) == values
-    assert unprotected_values(served.spec) == {}
+    assert {setting.path: setting.unrecorded for setting in default_protections(backend.spec)} == values
+    assert default_protections(served.spec) == []
     for path, value in values.items():
         assert f"`{path.rpartition('.')[2]}: {value}`" in gate(backend).held.message
 

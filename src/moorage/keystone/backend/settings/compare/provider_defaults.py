@@ -137,10 +137,6 @@ def _omitted_authorities(old: Spec, new: Spec) -> Iterator[Edit]:
         yield Edit(f"{path}.caBundleSecretRef", before.name, "", effect)
 
 
-def unprotected_values(spec: Spec) -> dict[str, int | str]:
-    """Return the values, by field path, that switch off the protections which this spec gets by default."""
-    return {
-        setting.path: setting.unrecorded
-        for setting in _settings(spec).values()
-        if setting.protects_by_default and setting.matters
-    }
+def default_protections(spec: Spec) -> list[Setting]:
+    """Return the omitted settings whose defaults are held back if the record lacks them."""
+    return [setting for setting in _settings(spec).values() if setting.protects_by_default and setting.matters]

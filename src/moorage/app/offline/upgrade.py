@@ -1,0 +1,44 @@
+"""Find the lines to write in manifests before Moorage is upgraded. The changelog explains each default."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from moorage.core.changed_defaults import ChangedDefault
+from moorage.core.meta import JsonObject
+from moorage.core.secret_data import as_stored, secret_data
+from moorage.keystone import changed_defaults as keystone
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.openstack.types import Database
+
+_PUBLIC_PASSWORD: Final = b"change-me-"  # the start of every password that the examples used to have
+
+
+def upgrade_warnings(obj: JsonObject) -> Iterator[tuple[str, str]]:
+    """Yield the path and message of each warning about an admitted resource or a Secret."""
+    if obj["kind"] == "Secret":
+        yield from _public_passwords(obj)
+    else:
+        yield from ((changed.path, str(changed)) for changed in _changed_defaults(obj))
+
+
+def _changed_defaults(obj: JsonObject) -> Iterator[ChangedDefault]:
+    if obj["kind"] == BACKEND.kind:
+        yield from keystone.of_backend(BACKEND.parse({**obj, "status": {}}).spec)
+    elif obj["kind"] in ("Keystone", "Cinder"):
+        yield from _of_database(Database.model_validate(obj["spec"]["database"]))
+
+
+def _of_database(database: Database) -> Iterator[ChangedDefault]:
+    tls = database.active_tls
+    if tls and tls.ca_bundle_secret_ref and tls.mode is None:
+        effect = "the CA now verifies the server's certificate and name, which is held back if it fails"
+        yield ChangedDefault("spec.database.tls.mode", effect, "mode: require")
+
+
+def _public_passwords(secret: JsonObject) -> Iterator[tuple[str, str]]:
+    for key, value in secret_data(as_stored(secret)).items():
+        if value.startswith(_PUBLIC_PASSWORD):
+            path = f"{'stringData' if key in (secret.get('stringData') or {}) else 'data'}[{key}]"
+            yield path, f"{path}: is a public value from an example. Replace it with one of your own"
