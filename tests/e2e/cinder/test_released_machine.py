@@ -12,6 +12,7 @@ from tests.e2e.cinder import deployment
 from tests.e2e.cinder.deployment import CINDER, EXAMPLES, deployed, session
 from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import KEYSTONE, holds
+from tests.examples import SHIPPED
 
 from moorage.app.machine.run import IMAGES
 from moorage.kube import resources
@@ -26,7 +27,7 @@ def volumes(tmp_path, monkeypatch):
     release = tmp_path / "release"
     release.mkdir()
     archive = ["git", "archive", COMMITS["0.5.0"], "src", "packages", "examples"]
-    subprocess.run(["tar", "-x"], input=subprocess.check_output(archive, cwd=EXAMPLES.parent), cwd=release, check=True)
+    subprocess.run(["tar", "-x"], input=subprocess.check_output(archive, cwd=SHIPPED.parent), cwd=release, check=True)
 
     monkeypatch.setenv("PYTHONPATH", str(release / "src"))
     monkeypatch.setattr(deployment, "EXAMPLES", release / "examples")
