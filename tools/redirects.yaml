@@ -40,7 +40,8 @@ guides/backup.md#save-the-resources-and-keys: guides/backup-kubernetes.md#save-t
 guides/backup.md#start-the-operator: guides/backup-kubernetes.md#start-the-operator
 guides/backup.md#what-to-back-up: guides/backup-kubernetes.md#what-to-back-up
 guides/cannot-log-in.md#201-but-no-role-anywhere: reference/failed-logins.md#201-but-no-role-anywhere
-guides/cannot-log-in.md#201-but-roles-of-another-group: reference/failed-logins.md#201-but-roles-of-another-group
+guides/cannot-log-in.md#201-but-roles-of-another-group: reference/failed-logins.md#201-but-no-role-anywhere
+reference/failed-logins.md#201-but-roles-of-another-group: reference/failed-logins.md#201-but-no-role-anywhere
 guides/cannot-log-in.md#302-the-document-has-moved: reference/failed-logins.md#302-the-document-has-moved
 guides/cannot-log-in.md#400-bad-request-or-200-openid-connect-provider-error-from-an-older-module: reference/failed-logins.md#400-bad-request-or-200-openid-connect-provider-error-from-an-older-module
 guides/cannot-log-in.md#400-expecting-to-find-domain-in-user: reference/failed-logins.md#400-expecting-to-find-domain-in-user
