@@ -95,7 +95,8 @@ spec:
                     - Retain
                     - Delete
                     description: 'What happens to a managed domain when this resource is deleted: Retain leaves it, Delete
-                      disables and then deletes it. Adopted domains are always retained.'
+                      disables and then deletes it. Adopted domains are always retained. For OIDC and SAML, Retain also keeps
+                      the identity provider and its users, disabled, and Delete deletes them.'
                     default: Retain
                   description:
                     type: string
@@ -1016,9 +1017,10 @@ spec:
                 - Release
                 - Restore
                 description: What happens to the LDAP configuration or identity provider when this resource is deleted. Delete
-                  stops its logins. Release leaves the running settings. Restore first returns to the settings saved at adoption.
-                  Release and Restore need an ExternalKeystone, where Release is the default for adopted settings. Otherwise
-                  the default is Delete.
+                  stops its logins and, if you state it, deletes an identity provider with its users. Release leaves the running
+                  settings. Restore first returns to the settings saved at adoption. Release and Restore need an ExternalKeystone,
+                  where Release is the default for adopted settings. Otherwise logins stop, and domain.deletionPolicy decides
+                  whether federated users are deleted.
             required:
             - keystoneRef
             - domain

@@ -35,9 +35,7 @@ class Provider:
 class OIDC(Provider):
     name = "acme"
     roles = {"developer": "member", "guest": "", "blocked": None}
-    manifest = backend_manifest(
-        "acme",
-        """\
+    settings = """\
   type: OIDC
   oidc:
     issuer: $issuer
@@ -48,6 +46,11 @@ class OIDC(Provider):
       - openid
       - profile
       - groups
+"""
+    manifest = backend_manifest(
+        "acme",
+        settings
+        + """\
   mappings:
     - remote:
         - type: HTTP_OIDC_SUB
@@ -75,7 +78,7 @@ class OIDC(Provider):
         self.secrets = {"client": {"clientSecret": SECRET}, "ca": {"ca.crt": site.authority.pem.decode()}}
 
         for person in self.roles:
-            provider.people.put(f"id-of-{person}", self.claims_of(person))
+            self.put(person)
 
     @classmethod
     @contextmanager
@@ -85,6 +88,9 @@ class OIDC(Provider):
 
     def claims_of(self, person):
         return {"preferred_username": person, "groups": self.groups_of(person)}
+
+    def put(self, person, groups=None):
+        self.provider.people.put(f"id-of-{person}", self.claims_of(person) | ({"groups": groups} if groups else {}))
 
 
 class SAML(Provider):
@@ -113,8 +119,11 @@ class SAML(Provider):
         self.secrets = {"metadata": {"idp-metadata.xml": metadata}, "sp": pair}
 
         for person in self.roles:
-            attributes = {"cn": [f"id-of-{person}"], "uid": [person], "isMemberOf": self.groups_of(person)}
-            provider.people.put(f"id-of-{person}", attributes)
+            self.put(person)
+
+    def put(self, person, groups=None):
+        attributes = {"cn": [f"id-of-{person}"], "uid": [person], "isMemberOf": groups or self.groups_of(person)}
+        self.provider.people.put(f"id-of-{person}", attributes)
 
     @classmethod
     @contextmanager

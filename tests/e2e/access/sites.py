@@ -74,6 +74,9 @@ class Site:
         self.settle()
         return done
 
+    def delete_backend(self, name):
+        return self.delete(f"{name}/backend.yaml")
+
     def settle(self):
         """Wait for whatever may still change after a command."""
 

@@ -74,6 +74,9 @@ class Slips:
         assert warnings - usual_findings, f"no warning, although this changes: {access ^ site.working}\n{output}"
         record_property("result", "warned")
 
+        if slip.kind == "omitted" and slip.path.startswith("mappings"):
+            assert access <= site.working, f"a lost line has given {access - site.working}\n{output}"
+
         if not slip.path.startswith(("ldap", "extraOptions")):
             return
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from hashlib import sha256
 from typing import Any
 
 from aiohttp import web
@@ -66,6 +67,8 @@ class Federated:
             web.put(grant, self._put_grant), web.delete(grant, self._delete_grant),
             *(web.put(path, self._put_grant) for path in others),
             *(web.delete(path, self._delete_grant) for path in others),
+            web.get("/v3/users", self.list_users), web.patch("/v3/users/{id}", self._patch_user),
+            web.delete("/v3/users/{id}", self._delete_user),
             web.get("/v3/{kind:role|project|user}s/{id}", self._get_by_id),
         ]  # fmt: skip
 
@@ -90,8 +93,25 @@ class Federated:
         scope = {"project": {"id": project_id}}
         self.user_assignments.append({"user": {"id": user_id}, "role": {"id": role_id}, "scope": scope})
 
-    def list_users(self, request: web.Request) -> web.Response:
-        return web.json_response({"users": _filtered(self.users, request, "idp_id", "domain_id")})
+    def log_in(self, provider: str, name: str, protocol: str = "openid") -> Item:
+        """Create the user of a first login, and return them."""
+        domain = self.providers[provider]["domain_id"]
+        id = sha256(f"{domain}user{name}".encode()).hexdigest()
+        links = {"domain_id": domain, "idp_id": provider, "protocol_id": protocol}
+        return self.users.setdefault(id, {"id": id, "name": name, "enabled": True, **links})
+
+    async def list_users(self, request: web.Request) -> web.Response:
+        return web.json_response({"users": _filtered(self.users, request, "idp_id", "domain_id", "protocol_id")})
+
+    async def _patch_user(self, request: web.Request) -> web.Response:
+        user = self.users[request.match_info["id"]]
+        user |= (await request.json())["user"]
+        return web.json_response({"user": user})
+
+    async def _delete_user(self, request: web.Request) -> web.Response:
+        id = self.users.pop(request.match_info["id"])["id"]
+        self.user_assignments = [item for item in self.user_assignments if item["user"]["id"] != id]
+        return web.Response(status=204)
 
     def granted(self) -> set[tuple[str, str, str]]:
         """Assignments by names: group, role, and project or ""."""
@@ -380,7 +400,7 @@ def _filtered(table: dict[str, Item], request: web.Request, *names: str) -> list
     return [
         item
         for item in table.values()
-        if all(name not in request.query or item[name] == request.query[name] for name in names)
+        if all(name not in request.query or item.get(name) == request.query[name] for name in names)
     ]
 
 

@@ -57,12 +57,13 @@ class StubCloud(StubKeystone):
     def routes(self):
         config = "/v3/domains/{id}/config"
         grant = "/v3/{kind:domains|projects}/{scope}/groups/{group:[0-9a-f]{64}}/roles/{role}"
+        replaced = {("GET", "/v3/groups"), ("GET", "/v3/users")}
         return [
             web.get("/redirect_uri", self._websso),
             web.get(LUA_CHECK_PATH, self._lua_check),
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
-            *(route for route in super().routes() if (route.method, route.path) != ("GET", "/v3/groups")),
+            *(route for route in super().routes() if (route.method, route.path) not in replaced),
             web.get("/v3/groups", self._list_groups),
             web.get(config, self._get_config),
             web.put(config, self._put_config),
@@ -140,7 +141,7 @@ class StubCloud(StubKeystone):
 
     async def _list_users(self, request):
         if "idp_id" in request.query:
-            return self.federated.list_users(request)
+            return await self.federated.list_users(request)
 
         domain = request.query["domain_id"]
         ldap = self._ldap_of(domain)

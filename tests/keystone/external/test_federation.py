@@ -122,6 +122,7 @@ async def test_foreign_provider_is_left_alone(env):
 
 
 async def test_deletion_removes_objects_and_keeps_the_include_file(env, attached):
+    await env.edit("acme", onDelete="Delete")
     await env.delete("acme")
     await env.converge()
     assert (env.cloud.federated.providers, env.cloud.federated.mappings) == ({}, {})

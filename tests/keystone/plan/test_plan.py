@@ -61,7 +61,7 @@ async def test_applied_manifests_change_nothing_until_they_are_deleted(env, clus
     assert ("status" in {gap.id for gap in plan.gaps}) is not cluster
 
     deletion = await env.plan(manifests, cluster=cluster, delete=True)
-    cut = set() if adopts else {"config", "identity_provider", "protocol", *(["web_server_files"] if cluster else [])}
+    cut = set() if adopts else {"config", "identity_provider", *(["web_server_files"] if cluster else [])}
     assert marks(deletion) == {(kind, "cuts-access", False) for kind in cut}
     assert deletion.changes
     assert not deletion.obstacles

@@ -173,7 +173,7 @@ async def test_backend_without_a_manifest_stays_until_it_is_pruned(site):
     assert site.cloud.federated.providers["acme"]["enabled"]
 
     await site.change("apply", "--yes", "--prune")
-    assert site.cloud.federated.providers == {}
+    assert not site.cloud.federated.providers["acme"]["enabled"]
     assert not list(site.out.rglob("*.client"))
 
 

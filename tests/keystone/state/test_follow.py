@@ -145,7 +145,7 @@ async def test_restored_backend_can_be_pruned_again(site):
     assert "NotDeclared" in await site.change("apply", "--yes", status=1)
     await site.change("apply", "--yes", "--prune")
 
-    assert (site.cloud.federated.providers, files(site)) == ({}, before)
+    assert (site.cloud.federated.providers["acme"]["enabled"], files(site)) == (False, before)
 
 
 async def test_backend_that_is_newer_than_the_backup_is_created_again(site):

@@ -65,7 +65,7 @@ async def test_unrelated_files_do_not_stop_pruning(site):
 
     await site.change("apply", "--yes", "--prune", site.folder)  # it also has the state and the written files
 
-    assert site.cloud.federated.providers == {}
+    assert not site.cloud.federated.providers["acme"]["enabled"]
 
 
 async def test_misspelt_kind_is_refused_without_pruning(site):

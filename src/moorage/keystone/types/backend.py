@@ -108,7 +108,8 @@ class Domain(Model):
     deletion_policy: Literal["Retain", "Delete"] = field(
         "Retain",
         doc="What happens to a managed domain when this resource is deleted: Retain leaves it, Delete disables and then"
-        " deletes it. Adopted domains are always retained.",
+        " deletes it. Adopted domains are always retained. For OIDC and SAML, Retain also keeps the identity provider"
+        " and its users, disabled, and Delete deletes them.",
     )
     description: str | None = field(None, doc="Description of the domain, set in Manage mode.", max_length=1024)
 
@@ -284,9 +285,11 @@ class Spec(Model):
     on_delete: OnDelete | None = field(
         None,
         doc="What happens to the LDAP configuration or identity provider when this resource is deleted."
-        " Delete stops its logins. Release leaves the running settings."
+        " Delete stops its logins and, if you state it, deletes an identity provider with its users."
+        " Release leaves the running settings."
         " Restore first returns to the settings saved at adoption. Release and Restore need an ExternalKeystone,"
-        " where Release is the default for adopted settings. Otherwise the default is Delete.",
+        " where Release is the default for adopted settings. Otherwise logins stop, and domain.deletionPolicy decides"
+        " whether federated users are deleted.",
     )
 
 

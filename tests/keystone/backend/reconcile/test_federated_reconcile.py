@@ -687,14 +687,17 @@ async def test_stored_rule_for_any_local_user_keeps_running_and_is_reported(env:
     assert "spec.mappings[0].local[0].user.name" in condition_message(stored, "MappingsReady")
 
 
-async def test_only_a_project_domain_selects_mapping_schema_2(env: Harness) -> None:
+async def test_projects_select_the_mapping_schema(env: Harness) -> None:
     await attached(env)
     assert env.stub.federated.mappings["acme-mapping"]["schema_version"] == "1.0"
     env.stub.add("tenants")
-    project = {"name": "sandbox", "domain": {"name": "tenants"}, "roles": [{"name": "member"}]}
-    await env.edit(mappings=[{**RULES[0], "local": [{"user": {"name": "{0}"}, "projects": [project]}]}])
-    await settle(env)
-    assert env.stub.federated.mappings["acme-mapping"]["schema_version"] == "2.0"
+    project = {"name": "sandbox", "domain": {"name": "tenants"}}
+
+    for roles, version in ((None, "2.0"), ([{"name": "member"}], "3.0")):
+        local = {"user": {"name": "{0}"}, "projects": [project | {"roles": roles} if roles else project]}
+        await env.edit(mappings=[{**RULES[0], "local": [local]}])
+        await settle(env)
+        assert env.stub.federated.mappings["acme-mapping"]["schema_version"] == version
 
 
 @pytest.mark.parametrize("mapping", ["acme-mapping", "other"])
@@ -764,7 +767,7 @@ async def test_deletion_disables_the_provider_first_and_deletes_after_the_rollou
 
 
 async def test_a_retained_domain_keeps_its_groups(env: Harness) -> None:
-    await attached(env)
+    await attached(env, onDelete="Delete")
     await env.client.delete(BACKENDS, KEY)
     await settle(env)
     await env.detach_all()
@@ -812,7 +815,7 @@ async def test_backend_is_released_with_warnings_when_its_keystone_is_torn_down(
 @pytest.mark.case("B11", "P6")
 async def test_failing_teardown_suggests_removing_the_finalizer_only_later(env: Harness) -> None:
     """A Keystone that is only restarting should not prompt a user to force the deletion."""
-    await attached(env)
+    await attached(env, onDelete="Delete")
     await env.client.delete(BACKENDS, KEY)
     await settle(env)
     await env.detach_all()

@@ -83,7 +83,7 @@ async def test_shared_mapping_is_adopted_unchanged_and_retained_on_deletion(env:
     provider(env, "theirs", "default", "https://theirs.example.org")
     env.stub.federated.mappings["acme-mapping"] = {"id": "acme-mapping", "rules": RULES_SENT}
     protocol(env, "theirs", "mapped")
-    await env.oidc(domain={"name": "corp", "mode": "Adopt"})
+    await env.oidc(domain={"name": "corp", "mode": "Adopt"}, onDelete="Delete")
     await adopt(env)
     await settle(env)
     await roll_out(env)

@@ -51,6 +51,8 @@ LOST = {
     "the line notAnyOf": (ops(outside("a")), ops(GROUPS), "remote"),
     "a whitelist": (claimed(whitelist=["a"]), claimed(), "remote"),
     "a blacklist": (claimed(blacklist=["a"]), claimed(), "remote"),
+    "the check of an empty name": (ops(MAIL, outside("", claim="mail")), ops(MAIL), "remote"),
+    "an exclusion by ID": (ops(NO_LEAVER), ops(), "remote"),
     "a required claim": (ops(GROUPS), ops(), "remote"),
     "a claim that a placeholder still needs": (rule(WITH_MAIL, SUB, MAIL), rule(WITH_MAIL, SUB), "remote"),
     "the first of two teams": (ops(among("a"), among("b")), ops(among("b")), "remote"),
@@ -109,6 +111,7 @@ STATED = {
     "a claim with its placeholder": ([rule(WITH_MAIL, SUB, MAIL)], [ANYONE]),
     "a claim that a condition requires": ([ops(GROUPS, among("a"))], [ops(among("a"))]),
     "the issuer, which Keystone checks": ([ops(among(ISSUER, claim="OIDC-iss"))], [ops()]),
+    "the check of an empty ID, which is the default": ([ops(outside("", claim="sub"))], [ops()]),
     "a deleted rule": ([ANYONE, STAFF], [ANYONE]),
     "a deleted rule with the user": ([ops(among("a")), STAFF], [STAFF]),
     "a new rule": ([ops(among("a"))], [ops(among("a")), ANYONE]),
@@ -209,6 +212,23 @@ def test_role_ownership(type_, value, is_in_effect, is_held):
     gated = gate(with_fields(accepted, role_ownership=value).model_copy(update={"status": status}))
 
     assert (bool(gated.held), gated.backend.spec.role_ownership) == (is_held, "All" if is_held else value)
+
+
+@pytest.mark.parametrize(
+    ("claim", "scopes", "is_held"),
+    [
+        ("OIDC-groups", {}, True),
+        ("OIDC-groups", {"scopes": ["openid"]}, True),
+        ("OIDC-groups", {"scopes": ["openid", "teams"]}, False),
+        ("OIDC-roles", {}, False),
+    ],
+)
+def test_scope_that_a_rule_reads_stays_requested(claim, scopes, is_held):
+    rules = [ops(among("a", claim=claim))]
+
+    edits = lost_lines(backend(rules, scopes=["openid", "groups"]), backend(rules, **scopes))
+
+    assert [edit.path for edit in edits] == (["spec.oidc.scopes"] if is_held else [])
 
 
 def test_another_entity_id_is_held():

@@ -55,7 +55,6 @@ def test_line_keeps_the_oldest_schema_that_the_rules_allow(rules, version):
         ([ELSEWHERE], "2.0", None, [], True),
         ([beside_groups({"id": "corp"})], None, None, ["spec.mappings[0].local[0].projects[0].domain"], False),
         ([beside_groups({"name": "corp"})], "3.0", None, [], False),
-        ([beside_groups({"name": "corp"}), ELSEWHERE], None, None, [], False),
         ([beside_groups({"name": "acme"})], None, None, [], False),
     ],
 )

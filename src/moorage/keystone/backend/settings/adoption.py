@@ -31,6 +31,11 @@ def on_delete(backend: KeystoneIdentityBackend) -> OnDelete:
     return spec.on_delete or ("Release" if backend.status.adoption and not deletes_domain else "Delete")
 
 
+def deletes_users(backend: KeystoneIdentityBackend) -> bool:
+    """Whether deleting an OIDC or SAML backend deletes its provider and users. Only a stated `Delete` does."""
+    return "Delete" in (backend.spec.domain.deletion_policy, backend.spec.on_delete)
+
+
 def is_released(backend: KeystoneIdentityBackend) -> bool:
     """Whether the backend is being deleted, and its logins are to keep working."""
     return bool(backend.metadata.deletion_timestamp) and on_delete(backend) != "Delete"

@@ -26,6 +26,9 @@ _DESCRIPTION: Final = re.compile(
     r"(?P<separator> \| )?KeystoneIdentityBackend (?P<namespace>[\w-]*)/(?P<name>[\w.-]+)"
     r" \(uid (?P<uid>[\w-]+)\), (?P<origin>created|adopted|kept) by Moorage"
 )
+_RETAINED: Final = re.compile(
+    r"Retained by Moorage with its users, whose backend was deleted \(source (?P<source>\w+)\)"
+)
 
 
 class Owner(NamedTuple):
@@ -61,6 +64,16 @@ def origin_of(obj: Domain | IdentityProvider | None) -> str:
     """Return CREATED, ADOPTED or KEPT, or "" without a marker."""
     found = _marker(obj)
     return found["origin"] if found else ""
+
+
+def retained_description(source: str) -> str:
+    """Describe a provider that no backend owns any longer. `source` is a digest of how its users are identified."""
+    return f"Retained by Moorage with its users, whose backend was deleted (source {source})"
+
+
+def retained_source(provider: IdentityProvider) -> str:
+    found = _RETAINED.search(provider.description)
+    return found["source"] if found else ""
 
 
 def describes_adoption(description: str) -> bool:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.settings.adoption import on_delete
+from moorage.keystone.backend.settings.adoption import deletes_users, on_delete
 from moorage.keystone.backend.settings.federation.desired import applied_of
 from moorage.keystone.types.backend import CHANGE_HELD_BACK, KIND, KeystoneIdentityBackend
 
@@ -75,6 +75,8 @@ def _settings(backend: KeystoneIdentityBackend) -> Iterator[str]:
         yield "waits until spec.onDelete is Release or Delete, because no original settings were saved"
     elif has_config:
         yield "deletes its LDAP configuration from Keystone's database, which stops its users' logins"
+    elif not deletes_users(backend):
+        yield "stops its logins and disables its users, and keeps their accounts for the backend's return"
     elif others := [id for item in providers for id in item.other_protocols or ()]:
         yield "deletes its protocol, with the users who have logged in through it"
         yield f"keeps its identity provider, with the undeclared protocols: {', '.join(others)}"

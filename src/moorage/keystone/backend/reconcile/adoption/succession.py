@@ -53,6 +53,11 @@ def with_lineage(state: State, cloud: ExternalKeystone | None) -> State:
     return replace(state, lineage=markers.Lineage(backend, tuple(_digests(in_effect).values())))
 
 
+def source_digest(backend: KeystoneIdentityBackend) -> str:
+    """Identify the settings that decide which person gets which ID. Keystone stores this digest too."""
+    return json_digest(_user_source(backend))
+
+
 def _digests(backend: KeystoneIdentityBackend) -> dict[str, str]:
     return {path: json_digest([path, value]) for path, value in _user_source(backend).items()}
 

@@ -21,6 +21,7 @@ from moorage.openstack.identity.federation import MappingRules, Protocol
 from .changes import mapping_changes, provider_changes
 from .ownership import is_owned, owned_providers
 from .plans import CreateMapping, ReleaseProvider, UpdateMapping, UpdateProtocol, UpdateProvider
+from .retention import held_return, is_retained_in_domain
 from .state import FederationState
 
 
@@ -47,7 +48,7 @@ def adoption_is_recorded(state: FederationState) -> RuleResult:
 
 def _takes_over(state: FederationState) -> bool:
     provider = state.declared_provider
-    if provider is None or provider.domain_id != state.domain_id:
+    if provider is None or provider.domain_id != state.domain_id or is_retained_in_domain(state, provider):
         return False
     return may_take_over(state) and not is_owned(state, provider)
 
@@ -101,6 +102,8 @@ def provider_is_adopted(state: FederationState) -> RuleResult:
     provider = state.declared_provider
     if provider is None:
         return _deleted_by_hand(state)
+    if is_retained_in_domain(state, provider) and not is_owned(state, provider):
+        return waiting_for(held_return(state, provider))
     if not _takes_over(state):
         return adoption_is_recorded(state)
     if not state.is_external:

@@ -20,6 +20,7 @@ from moorage.openstack.identity.errors import NotConnected, Refused, ServerFaile
 from moorage.openstack.identity.federation import IdentityProvider, MappingRules
 from moorage.runtime.spec import Event
 
+from . import apply_users
 from .observe_objects import remote_id_owner
 from .plans import (
     CreateGroups,
@@ -33,7 +34,9 @@ from .plans import (
     EnableProvider,
     ObjectPlan,
     ReleaseProvider,
+    ResumeProvider,
     RetainMapping,
+    RetainProvider,
     UpdateMapping,
     UpdateProtocol,
     UpdateProvider,
@@ -59,6 +62,10 @@ async def perform(state: FederationState, identity: Identity, plan: ObjectPlan) 
             return _updated(state, _objects(state).without_mapping(id), event)
         case ReleaseProvider(id):
             return await _release(state, identity, id)
+        case RetainProvider():
+            return await _retain(state, identity, plan)
+        case ResumeProvider():
+            return await _resume(state, identity, plan)
         case CreateGroups():
             return await _groups(state, identity, plan)
 
@@ -98,6 +105,24 @@ async def _release(state: FederationState, identity: Identity, id: str) -> Feder
 
     event = _normal("IdentityProviderReleased", f"identity provider {id} stays in Keystone, and is no longer managed")
     return _updated(state, replace(objects.without_provider(id), released=(*objects.released, id)), event)
+
+
+async def _retain(state: FederationState, identity: Identity, plan: RetainProvider) -> FederationState:
+    events = await apply_users.disable(state, identity, plan.id, plan.protocols)
+    state = await _provider(state, identity, UpdateProvider(plan.id, plan.changes, ", ".join(plan.changes)))
+
+    if state.failure is None:
+        message = f"identity provider {plan.id} stays in Keystone with its users, until the backend is created again"
+        events.append(_normal("IdentityProviderRetained", message))
+    return replace(state, events=state.events_with(*events))
+
+
+async def _resume(state: FederationState, identity: Identity, plan: ResumeProvider) -> FederationState:
+    protocols = [item.id for item in _objects(state).protocols[plan.id]]
+    events = await apply_users.enable(state, identity, plan.id, protocols)
+
+    state = replace(state, events=state.events_with(*events))
+    return await _provider(state, identity, UpdateProvider(plan.id, {"description": plan.description}, "the owner"))
 
 
 async def _write_provider(
@@ -219,10 +244,13 @@ async def _delete(
     objects = _objects(state)
     match plan:
         case DeleteProtocol(provider, id):
+            # After a rename, a user may already belong to the new provider too.
+            events = await apply_users.delete(state, identity, provider, id) if state.terminating else []
             there = await _delete_if_present(identity.federation.delete_protocol(provider, id))
             return _updated(
                 state,
                 objects.without_protocol(provider, id),
+                *events,
                 *_deleted(there, f"protocol {id} of identity provider {provider}"),
             )
         case DeleteMapping(id):

@@ -55,10 +55,12 @@ from .plans import (
     EnableProvider,
     MappingPlan,
     ReleaseProvider,
+    ResumeProvider,
     RetainMapping,
     UpdateProtocol,
     UpdateProvider,
 )
+from .retention import is_retained_in_domain
 from .state import FederationState
 
 
@@ -116,6 +118,13 @@ def provider_exists(state: FederationState) -> RuleResult:
     return CreateProvider(
         IdentityProvider(desired.provider, state.domain_id, False, remote_ids, description=marker(state.served))
     )
+
+
+def retained_provider_is_resumed(state: FederationState) -> RuleResult:
+    provider = state.declared_provider
+    if provider is None or not is_retained_in_domain(state, provider):
+        return None
+    return ResumeProvider(provider.id, description_of(state))
 
 
 def provider_is_current(state: FederationState) -> RuleResult:
@@ -300,6 +309,7 @@ OBJECT_RULES: Final[Rules[FederationState]] = (
     nothing_is_foreign,
     intents_are_recorded,  # before anything is created, so that it is found again after a crash
     provider_exists,
+    retained_provider_is_resumed,  # before the description changes, which shows that its users are disabled
     provider_is_current,
     protocol_uses_our_mapping,
     unused_mapping_is_deleted,

@@ -1,13 +1,31 @@
-"""Read the direct project roles of an identity provider's users, without a request per user."""
+"""Read an identity provider's users and their direct project roles, without a request per user."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import DirectRole, direct_role, role_holders, user_queries
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.federation import IdentityProvider
+
+
+async def objects_by_id(identity: Identity, collection: str) -> dict[str, JsonObject]:
+    return {item["id"]: item for item in await identity.pages(f"/{collection}", collection, {})}
+
+
+async def list_users(
+    identity: Identity,
+    provider: IdentityProvider,
+    rules: Sequence[JsonObject],
+    domains: Mapping[str, JsonObject],
+    **filters: str,
+) -> list[JsonObject]:
+    """List a provider's users in every domain that its rules can reach. A user may appear more than once."""
+    listed = []
+    for query in user_queries(provider.id, provider.domain_id, rules, domains):
+        listed += await identity.pages("/users", "users", query | filters)
+    return listed
 
 
 async def project_roles_of_users(
@@ -17,14 +35,8 @@ async def project_roles_of_users(
 
     Raises IdentityError if any list cannot be read in full.
     """
-
-    async def by_id(collection: str) -> dict[str, JsonObject]:
-        return {item["id"]: item for item in await identity.pages(f"/{collection}", collection, {})}
-
-    domains = await by_id("domains")
-    listed = []
-    for query in user_queries(provider.id, provider.domain_id, rules, domains):
-        listed += await identity.pages("/users", "users", query)
+    domains = await objects_by_id(identity, "domains")
+    listed = await list_users(identity, provider, rules, domains)
     if not listed:
         return []
 
@@ -35,5 +47,5 @@ async def project_roles_of_users(
     if not held:
         return []
 
-    known = domains | users | await by_id("roles") | await by_id("projects")
+    known = domains | users | await objects_by_id(identity, "roles") | await objects_by_id(identity, "projects")
     return sorted(direct_role(item, known) for item in held)

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from moorage.core.edits import Edit
-from moorage.keystone.backend.settings.federation.native_claims import remote_id_key
+from moorage.keystone.backend.settings.federation.claim_names import bare_name
 from moorage.keystone.backend.settings.mappings.omissions import Comparison, compare_rules
 from moorage.keystone.backend.settings.mappings.warnings import missing_attributes
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
+from moorage.keystone.types.federation import DEFAULT_SCOPES
 
 from .provider_defaults import omitted_settings
 
@@ -19,18 +20,14 @@ from .provider_defaults import omitted_settings
 def lost_lines(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
     yield from _lost_ownership(old, new.spec)
     yield from omitted_settings(old.spec, new.spec)
+    yield from _lost_scopes(old.spec, new.spec)
     yield from _lost_attributes(old.spec, new.spec)
     yield from (omission.edit for omission in compared_rules(old, new).omissions)
 
 
 def compared_rules(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Comparison:
     accepted = old.status.accepted
-    return compare_rules(
-        old.spec.mappings or (),
-        new.spec.mappings or (),
-        same_for_all=[remote_id_key(old.spec)],
-        replaced=(accepted and accepted.replaced_conditions) or (),
-    )
+    return compare_rules(old.spec.mappings or (), new.spec, (accepted and accepted.replaced_conditions) or ())
 
 
 def _lost_ownership(old: KeystoneIdentityBackend, new: Spec) -> Iterator[Edit]:
@@ -39,6 +36,19 @@ def _lost_ownership(old: KeystoneIdentityBackend, new: Spec) -> Iterator[Edit]:
     if old.spec.role_ownership == "All" and new.role_ownership is None and not was_pending:
         effect = "roles that others assign are no longer revoked. If you mean that, write roleOwnership: Assigned"
         yield Edit("spec.roleOwnership", "All", "", effect)
+
+
+def _lost_scopes(old: Spec, new: Spec) -> Iterator[Edit]:
+    """Yield the scopes that nothing replaces although a rule still reads the claim of the same name, such as groups."""
+    if old.oidc is None or new.oidc is None:
+        return
+
+    is_stated = new.oidc.scopes != DEFAULT_SCOPES and not set(new.oidc.scopes) <= set(old.oidc.scopes)
+    claims = {bare_name(remote.type).lower() for rule in new.mappings or () for remote in rule.remote}
+    lost = ", ".join(sorted(claims.intersection(old.oidc.scopes).difference(new.oidc.scopes)))
+    if lost and not is_stated:
+        effect = "the provider may stop sending these claims, and users then stop matching the rules that read them"
+        yield Edit("spec.oidc.scopes", f"requesting {lost}", "", effect)
 
 
 def _lost_attributes(old: Spec, new: Spec) -> Iterator[Edit]:

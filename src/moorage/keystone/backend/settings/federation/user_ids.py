@@ -34,6 +34,15 @@ def may_be_empty(spec: Spec) -> bool:
     return any(_unchecked_claims(spec))
 
 
+def claims_without_own_condition(spec: Spec) -> list[set[str]]:
+    """Return, for each rule, the claims that need no condition against empty values, because `emptyUserID` decides."""
+    return [{*claims, *_never_empty(spec)} for claims in _unchecked_claims(spec)]
+
+
+def _never_empty(spec: Spec) -> tuple[str, ...]:
+    return SUBJECT if spec.oidc and spec.oidc.requires_sub else ()
+
+
 def _unchecked_claims(spec: Spec) -> list[list[str]]:
     """Return, for each rule, the ID claims that it accepts empty."""
     rules = spec.mappings or ()
@@ -43,11 +52,9 @@ def _unchecked_claims(spec: Spec) -> list[list[str]]:
     # If only a rule without a user matches, Keystone takes REMOTE_USER, which a cloud's own Apache sets.
     shared = set.intersection(*of_users) if of_users and spec.keystone_ref.is_external else set()
 
-    never_empty = SUBJECT if spec.oidc and spec.oidc.requires_sub else ()
-
     unchecked = []
     for rule, claims in zip(rules, of_rules, strict=True):
-        checked = {remote.type for remote in rule.remote if _refuses_empty(remote)}.union(never_empty)
+        checked = {remote.type for remote in rule.remote if _refuses_empty(remote)}.union(_never_empty(spec))
         unchecked.append(sorted((shared if claims is None else claims) - checked))
     return unchecked
 

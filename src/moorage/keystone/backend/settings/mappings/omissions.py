@@ -17,7 +17,10 @@ from moorage.core.edits import Edit
 from moorage.core.listing import join_limited
 from moorage.keystone.backend.settings.compare.edits import mapped_user
 from moorage.keystone.backend.settings.compare.effects import Effect, claim_of, of_rules
+from moorage.keystone.backend.settings.federation.native_claims import remote_id_key
+from moorage.keystone.backend.settings.federation.user_ids import claims_without_own_condition
 from moorage.keystone.mapping.rules import LISTS, keystone_rules
+from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule, MappingUser
 
 from .intersection import grants_of
@@ -59,19 +62,12 @@ class Comparison(NamedTuple):
     restored: tuple[MappingRule, ...]
 
 
-def compare_rules(
-    accepted: Sequence[MappingRule],
-    declared: Sequence[MappingRule],
-    *,
-    same_for_all: Collection[str] = (),
-    replaced: Collection[str] = (),
-) -> Comparison:
-    """Compare each edited rule with the one that it continues.
+def compare_rules(accepted: Sequence[MappingRule], spec: Spec, replaced: Collection[str] = ()) -> Comparison:
+    """Compare each edited rule of the spec with the accepted one that it continues.
 
-    Args:
-        same_for_all: the claims that do not tell the provider's users apart, such as its issuer.
-        replaced: the keys of omissions to ignore, because an earlier edit has stated their replacements.
+    `replaced` has the keys of omissions to ignore, because an earlier edit has stated their replacements.
     """
+    declared = spec.mappings or ()
     omissions = []
     restored = list(declared)
 
@@ -82,7 +78,7 @@ def compare_rules(
         lost = {
             entry: edit
             for entry, edit in _lost_restrictions(f"{path}.remote", old, new)
-            if entry.type not in same_for_all and _key(old, entry) not in replaced
+            if not _is_enforced_anyway(entry, spec, position) and _key(old, entry) not in replaced
         }
         with_entries = _with_entries(old, new, lost)
         if lost and _changes_access(accepted, with_entries, new):
@@ -95,6 +91,12 @@ def compare_rules(
             restored[position] = _with_user(restored[position], user)
 
     return Comparison(omissions, tuple(restored))
+
+
+def _is_enforced_anyway(entry: MappingRemote, spec: Spec, position: int) -> bool:
+    """Whether the entry only repeats the check of the issuer, or of an empty user ID."""
+    refuses_empty_id = entry.not_any_of == ("",) and entry.type in claims_without_own_condition(spec)[position]
+    return refuses_empty_id or entry.type == remote_id_key(spec)
 
 
 def _key(rule: MappingRule, part: MappingRemote | MappingUser) -> str:

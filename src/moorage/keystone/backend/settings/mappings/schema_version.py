@@ -46,8 +46,8 @@ def projects_in_groups_domain(spec: Spec, local: MappingLocal) -> list[int]:
 
 
 def moved_projects(spec: Spec) -> list[str]:
-    """Return the paths of the projects that the default version would move to another domain."""
-    if not defaults_to_schema_3(spec) or needs_schema_2(keystone_rules(spec.mappings)):
+    """Return the paths of the projects that would get their groups' domain without a stated version."""
+    if not defaults_to_schema_3(spec):
         return []
 
     return [

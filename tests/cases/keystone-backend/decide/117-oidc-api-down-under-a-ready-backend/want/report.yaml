@@ -48,6 +48,7 @@ status:
         - email
         - profile
         responseType: code
+        emptyUserID: Refuse
         sessionType: client-cookie
         stateInputHeaders: none
       mappings:

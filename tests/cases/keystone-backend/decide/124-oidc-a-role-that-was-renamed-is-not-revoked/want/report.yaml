@@ -56,6 +56,7 @@ status:
         - email
         - profile
         responseType: code
+        emptyUserID: Refuse
         sessionType: client-cookie
         stateInputHeaders: none
       mappings:

@@ -36,4 +36,5 @@ status:
       grants:
       - role: member
         roleID: role-member
+        adopted: true
 events: []

@@ -45,6 +45,8 @@ status:
         protocolID: mapped
         identityProviderName: acme
         remoteIDAttribute: HTTP_MELLON_IDP
+        sessionSeconds: 300
+        emptyUserID: Refuse
       mappings:
       - local:
         - user:

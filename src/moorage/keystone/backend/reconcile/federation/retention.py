@@ -1,0 +1,39 @@
+"""Keep a deleted backend's identity provider with its users, and hand it to the backend that returns.
+
+Keystone deletes a federated user together with their protocol or provider, so both stay. The provider's description
+records how its users were identified, because a backend that identifies them differently must not get their accounts.
+"""
+
+from __future__ import annotations
+
+from moorage.core.digest import json_digest
+from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
+from moorage.keystone.backend.reconcile.adoption.succession import source_digest
+from moorage.keystone.backend.settings import causes, markers
+from moorage.openstack.identity.federation import IdentityProvider
+
+from .state import FederationState
+
+
+def is_retained_in_domain(state: FederationState, provider: IdentityProvider) -> bool:
+    return bool(markers.retained_source(provider)) and provider.domain_id == state.domain_id
+
+
+def held_return(state: FederationState, provider: IdentityProvider) -> HeldChange | None:
+    """Return a hold if the backend identifies users differently from the one that left this provider."""
+    if state.inherits_domain:
+        return None  # the claim to the domain covered the source of users
+
+    sources = (markers.retained_source(provider), source_digest(state.served))
+    revision = f"{ID_REVISION_PREFIX}{json_digest([provider.id, *sources])[:8]}"
+    if sources[0] == sources[1] or is_forced(state.served.metadata.annotations, revision):
+        return None
+
+    block = f"spec.{state.served.spec.type.lower()}"
+    fields = ("spec.oidc.issuer" if state.served.spec.oidc else "spec.saml.idpEntityID", f"{block}.protocolID")
+    message = (
+        f"identity provider {provider.id} belonged to an earlier backend, which identified users differently."
+        " With these settings, users may get new IDs or the accounts of earlier users. Restore the earlier values,"
+        " or set another identityProviderName"
+    )
+    return HeldChange(causes.ADOPTION_DIFFERS, revision, message, (*fields, "spec.mappings"))
