@@ -53,7 +53,7 @@ async def _created_users(
     rules = [rule for rules in state.objects.mappings.values() for rule in rules]
     domains = await objects_by_id(identity, "domains")
 
-    found = {}
+    found: dict[str, JsonObject] = {}
     for protocol in protocols:
         listed = await list_users(identity, state.objects.providers[provider], rules, domains, protocol_id=protocol)
         found |= {user["id"]: user for user in listed if is_mapped_id(user["id"])}
