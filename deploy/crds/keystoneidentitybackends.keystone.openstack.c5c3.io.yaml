@@ -96,7 +96,7 @@ spec:
                     - Delete
                     description: 'What happens to a managed domain when this resource is deleted: Retain leaves it, Delete
                       disables and then deletes it. Adopted domains are always retained. For OIDC and SAML, Retain also keeps
-                      the identity provider and its users, disabled, and Delete deletes them.'
+                      the identity provider and its locked users, and Delete deletes them.'
                     default: Retain
                   description:
                     type: string

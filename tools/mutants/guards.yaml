@@ -62,6 +62,8 @@ moorage/keystone/backend/settings/mappings/open_claims.py:
   tests: [tests/keystone/backend/settings/test_open_claims.py]
 moorage/keystone/backend/settings/mappings/schema_version.py:
   tests: [tests/keystone/backend/settings/test_schema_version.py]
+moorage/keystone/backend/reconcile/federation/retention.py:
+  tests: [tests/keystone/backend/reconcile/test_retention.py]
 moorage/keystone/backend/settings/compare/lost_lines.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
 moorage/keystone/backend/rollout/removals.py:

@@ -128,8 +128,8 @@ Adopting: Moorage is recording the existing settings before it changes them. Wai
 AdoptedProviderDisabled: Someone disabled the identity provider in Keystone, and Moorage does not enable it. Follow the message.
 IdentityProviderNotFound: The adopted provider was deleted in Keystone. Create it there again, or [recreate the backend](troubleshooting.md#recreate-a-resource).
 IdentityProviderCreated, IdentityProviderUpdated, IdentityProviderEnabled: Moorage made this change to the identity provider in Keystone.
-IdentityProviderRetained: The backend was deleted. Its identity provider and users [stay in Keystone, disabled](federation.md#deletion).
-FederatedUsersChanged: The provider's users were disabled or deleted with their backend, or enabled at its return. A warning names one whom Keystone refused to change.
+IdentityProviderRetained: The backend was deleted. Its identity provider and users [stay in Keystone, locked](federation.md#deletion).
+FederatedUsersChanged: The provider's users were locked or deleted with their backend, or unlocked at its return. A warning names one whom Keystone refused to change.
 IdentityProviderReleased, Released: The login settings stay in Keystone, and Moorage no longer manages them.
 ReleaseFailed: Moorage could not release or restore a deleted backend's objects. Fix the error in the message.
 MappingsApplied: The mapping rules, groups and roles are in effect.

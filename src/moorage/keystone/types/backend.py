@@ -109,7 +109,7 @@ class Domain(Model):
         "Retain",
         doc="What happens to a managed domain when this resource is deleted: Retain leaves it, Delete disables and then"
         " deletes it. Adopted domains are always retained. For OIDC and SAML, Retain also keeps the identity provider"
-        " and its users, disabled, and Delete deletes them.",
+        " and its locked users, and Delete deletes them.",
     )
     description: str | None = field(None, doc="Description of the domain, set in Manage mode.", max_length=1024)
 

@@ -1,4 +1,4 @@
-"""Deleting a federated backend disables its provider and users, and a returning backend gets them back."""
+"""Deleting a federated backend disables its provider and locks its users, and a returning backend gets them back."""
 
 import pytest
 from tests.keystone.clouds import open_cloud
@@ -8,6 +8,7 @@ from tests.keystone.stub_provider import ISSUER, StubProvider
 from moorage.apiserver.patch import merge_patch
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.keystone.backend.settings.mappings.exported import NOBODY
+from moorage.keystone.multi_factor import rules_in_effect
 from moorage.keystone.types.backend import ADOPT
 
 pytestmark = pytest.mark.slow
@@ -20,6 +21,10 @@ async def env(request, tmp_path):
     async with open_cloud(tmp_path, is_external=getattr(request, "param", "") != "Keystone") as opened:
         opened.provider = StubProvider()
         yield opened
+
+
+def is_usable(user):
+    return rules_in_effect(user) != (("password",),)
 
 
 async def create(env, spec, name="staff", annotations=None):
@@ -49,22 +54,23 @@ async def attach(env, mode="Manage", **changes):
 
 @both_kinds
 @both_modes
-async def test_users_are_disabled_and_return_with_their_backend(env, mode):
+async def test_users_are_locked_and_return_with_their_backend(env, mode):
     spec = await attach(env, mode)
     found = env.cloud.federated
     ann, suspended, leaver = (found.log_in("staff", name) for name in ("ann", "suspended", "leaver"))
-    suspended["enabled"] = False
     found.users["a" * 32] = linked = ann | {"id": "a" * 32}
+    ann["options"] = {"multi_factor_auth_rules": [["openid", "totp"]]}
+    suspended["enabled"] = False
 
     await delete(env)
-    assert (found.providers["staff"]["enabled"], ann["enabled"], linked["enabled"]) == (False, False, True)
-    assert ("staff", "openid") in found.protocols
-    leaver["options"] = {"multi_factor_auth_rules": [["password"]]}
+    assert [is_usable(user) for user in (ann, suspended, leaver, linked)] == [False, True, False, True]
+    assert (found.providers["staff"]["enabled"], ann["enabled"], len(found.protocols)) == (False, True, 1)
+    leaver["enabled"] = False
 
     await create(env, spec)
     assert await env.reason("Ready", "staff") == "AllReady"
     assert (found.providers["staff"]["enabled"], found.providers["staff"]["remote_ids"]) == (True, [ISSUER])
-    assert [user["enabled"] for user in (ann, suspended, leaver)] == [True, False, False]
+    assert (ann["options"]["multi_factor_auth_rules"], is_usable(leaver)) == ([["openid", "totp"]], False)
 
     await env.edit("staff", groups=[{"name": "staff"}])
     await env.settle()
@@ -81,7 +87,7 @@ async def test_backend_with_other_user_ids_is_held_until_forced(env, mode):
     spec["mappings"][0]["local"][0]["user"]["name"] = "x-{0}"
     await create(env, spec, annotations={ADOPT: "true"})
     held = held_change_of(await env.get("staff"))
-    assert (held.cause, ann["enabled"], env.cloud.federated.providers["staff"]["enabled"]) == (
+    assert (held.cause, is_usable(ann), env.cloud.federated.providers["staff"]["enabled"]) == (
         "AdoptionDiffers",
         False,
         False,
@@ -89,7 +95,7 @@ async def test_backend_with_other_user_ids_is_held_until_forced(env, mode):
 
     await env.edit("staff", annotations={FORCE_ROLLOUT: held.revision})
     await env.settle()
-    assert (await env.reason("Ready", "staff"), ann["enabled"]) == ("AllReady", True)
+    assert (await env.reason("Ready", "staff"), is_usable(ann)) == ("AllReady", True)
 
 
 async def test_held_backend_deletes_no_retained_user(env):
@@ -135,13 +141,13 @@ async def test_shared_provider_stays_enabled_and_admits_only_its_other_users(env
 
     await delete(env)
     assert (found.providers["staff"]["enabled"], found.providers["staff"]["remote_ids"]) == (True, [ISSUER])
-    assert (found.mappings["staff-mapping"]["rules"], ann["enabled"], bob["enabled"]) == (NOBODY, False, True)
+    assert (found.mappings["staff-mapping"]["rules"], is_usable(ann), is_usable(bob)) == (NOBODY, False, True)
 
     await create(env, spec)
-    assert (await env.reason("Ready", "staff"), ann["enabled"]) == ("AllReady", True)
+    assert (await env.reason("Ready", "staff"), is_usable(ann)) == ("AllReady", True)
 
 
-async def test_deletion_waits_until_the_users_are_disabled(env):
+async def test_deletion_waits_until_the_users_are_locked(env):
     await attach(env)
     ann = env.cloud.federated.log_in("staff", "ann")
     env.cloud.fail("PATCH /v3/users", 500, times=1000)
@@ -152,7 +158,7 @@ async def test_deletion_waits_until_the_users_are_disabled(env):
 
     env.cloud.failures.clear()
     await env.settle()
-    assert (await env.get("staff"), ann["enabled"]) == (None, False)
+    assert (await env.get("staff"), is_usable(ann)) == (None, False)
 
 
 async def test_user_whom_keystone_protects_is_reported(env):

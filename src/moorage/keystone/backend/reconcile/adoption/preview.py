@@ -76,7 +76,7 @@ def _settings(backend: KeystoneIdentityBackend) -> Iterator[str]:
     elif has_config:
         yield "deletes its LDAP configuration from Keystone's database, which stops its users' logins"
     elif not deletes_users(backend):
-        yield "stops its logins and disables its users, and keeps their accounts for the backend's return"
+        yield "stops its logins and locks its users, and keeps their accounts for the backend's return"
     elif others := [id for item in providers for id in item.other_protocols or ()]:
         yield "deletes its protocol, with the users who have logged in through it"
         yield f"keeps its identity provider, with the undeclared protocols: {', '.join(others)}"

@@ -108,7 +108,7 @@ async def _release(state: FederationState, identity: Identity, id: str) -> Feder
 
 
 async def _retain(state: FederationState, identity: Identity, plan: RetainProvider) -> FederationState:
-    events = await apply_users.disable(state, identity, plan.id, plan.protocols)
+    events = await apply_users.lock(state, identity, plan.id, plan.protocols)
     state = await _provider(state, identity, UpdateProvider(plan.id, plan.changes, ", ".join(plan.changes)))
 
     if state.failure is None:
@@ -119,7 +119,7 @@ async def _retain(state: FederationState, identity: Identity, plan: RetainProvid
 
 async def _resume(state: FederationState, identity: Identity, plan: ResumeProvider) -> FederationState:
     protocols = [item.id for item in _objects(state).protocols[plan.id]]
-    events = await apply_users.enable(state, identity, plan.id, protocols)
+    events = await apply_users.unlock(state, identity, plan.id, protocols)
 
     state = replace(state, events=state.events_with(*events))
     return await _provider(state, identity, UpdateProvider(plan.id, {"description": plan.description}, "the owner"))

@@ -1,16 +1,17 @@
-"""Disable, enable and delete the users whom Keystone created for an identity provider.
+"""Lock, unlock and delete the users whom Keystone created for an identity provider.
 
-A disabled provider only stops new logins, so its users' tokens and application credentials would go on working.
+A disabled provider only stops new logins, so its users' application credentials would go on working. Disabling a user
+would delete those credentials, so a lock instead requires a password, which a federated user does not have.
+
 Deleting a provider deletes its users, but leaves their role assignments for whoever gets the same ID.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone import multi_factor
 from moorage.keystone.backend.reconcile.roles.apply import for_each
 from moorage.openstack.identity.client import Identity, NotFound
 from moorage.openstack.identity.directory import is_mapped_id
@@ -21,28 +22,34 @@ from moorage.runtime.spec import Event
 from .observe_users import list_users, objects_by_id
 from .state import FederationState
 
-_DISABLED_WITH: Final = "moorage_disabled_with"
-"""An extra attribute of a user. It names the provider, so that users whom someone else disabled stay disabled."""
+_LOCK: Final = {"multi_factor_auth_enabled": True, "multi_factor_auth_rules": [["password"]]}
+_SAVED_OPTIONS: Final = "moorage_unlocked_options"
+"""An extra attribute that only a locked user has, with the options to restore."""
 
 
-async def disable(state: FederationState, identity: Identity, provider: str, protocols: Sequence[str]) -> list[Event]:
-    users = [user for user in await _created_users(state, identity, provider, protocols) if user.get("enabled", True)]
-    return await _change(identity, users, "disabled", {"enabled": False, _DISABLED_WITH: provider})
+async def lock(state: FederationState, identity: Identity, provider: str, protocols: Sequence[str]) -> list[Event]:
+    patches: dict[str, JsonObject | None] = {}
+    for user in await _created_users(state, identity, provider, protocols):
+        if user.get("enabled", True) and not user.get(_SAVED_OPTIONS):
+            saved = {name: (user.get("options") or {}).get(name) for name in _LOCK}
+            patches[user["id"]] = {"options": _LOCK, _SAVED_OPTIONS: saved}
+
+    return await _change(identity, patches, "locked")
 
 
-async def enable(state: FederationState, identity: Identity, provider: str, protocols: Sequence[str]) -> list[Event]:
-    found = await _created_users(state, identity, provider, protocols)
-    users = [user for user in found if user.get(_DISABLED_WITH) == provider and not _was_offboarded(user)]
-    return await _change(identity, users, "enabled", {"enabled": True, _DISABLED_WITH: None})
+async def unlock(state: FederationState, identity: Identity, provider: str, protocols: Sequence[str]) -> list[Event]:
+    """Unlock the users, except those who were disabled meanwhile. Keystone would let them log in otherwise."""
+    patches: dict[str, JsonObject | None] = {}
+    for user in await _created_users(state, identity, provider, protocols):
+        if user.get("enabled", True) and user.get(_SAVED_OPTIONS):
+            patches[user["id"]] = {"options": user[_SAVED_OPTIONS], _SAVED_OPTIONS: None}
+
+    return await _change(identity, patches, "unlocked")
 
 
 async def delete(state: FederationState, identity: Identity, provider: str, protocol: str) -> list[Event]:
-    return await _change(identity, await _created_users(state, identity, provider, [protocol]), "deleted", None)
-
-
-def _was_offboarded(user: JsonObject) -> bool:
-    """Offboarding locks a federated user out by requiring a password, which they do not have."""
-    return multi_factor.rules_in_effect(user) == (("password",),)
+    users = await _created_users(state, identity, provider, [protocol])
+    return await _change(identity, {user["id"]: None for user in users}, "deleted")
 
 
 async def _created_users(
@@ -60,20 +67,21 @@ async def _created_users(
     return list(found.values())
 
 
-async def _change(identity: Identity, users: Iterable[JsonObject], verb: str, patch: JsonObject | None) -> list[Event]:
-    """Patch or delete each user. One whom Keystone refuses to change is reported, and does not block the others."""
+async def _change(identity: Identity, patches: Mapping[str, JsonObject | None], verb: str) -> list[Event]:
+    """Patch each user, or delete those without a patch. A refusal is reported, and does not block the others."""
     changed: list[str] = []
     refused: list[str] = []
 
-    async def change(user: JsonObject) -> None:
-        path = f"/users/{quoted(user['id'])}"
+    async def change(id: str) -> None:
+        patch = patches[id]
+        method, body = ("PATCH", {"user": patch}) if patch else ("DELETE", None)
         try:
-            await (identity.call("PATCH", path, body={"user": patch}) if patch else identity.call("DELETE", path))
-            changed.append(user["id"])
+            await identity.call(method, f"/users/{quoted(id)}", body=body)
+            changed.append(id)
         except (Forbidden, NotFound):
-            refused.append(user["id"])
+            refused.append(id)
 
-    if error := await for_each(users, change):
+    if error := await for_each(patches, change):
         raise error
 
     events = [Event("Normal", "FederatedUsersChanged", f"{verb} federated users ({len(changed)})")] if changed else []

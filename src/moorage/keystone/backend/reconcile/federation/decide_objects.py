@@ -309,7 +309,7 @@ OBJECT_RULES: Final[Rules[FederationState]] = (
     nothing_is_foreign,
     intents_are_recorded,  # before anything is created, so that it is found again after a crash
     provider_exists,
-    retained_provider_is_resumed,  # before the description changes, which shows that its users are disabled
+    retained_provider_is_resumed,  # before the description changes, which shows that its users are locked
     provider_is_current,
     protocol_uses_our_mapping,
     unused_mapping_is_deleted,
