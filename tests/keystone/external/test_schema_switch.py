@@ -230,8 +230,11 @@ async def test_adoption_without_a_version_does_not_start_to_remove_roles(env):
 
 async def test_default_moves_no_project_to_another_domain(env):
     env.cloud.add("shared")
-    await adopt_with(env, "1.0", with_project(PROJECT, groups="staff", domain={"name": "shared"}))
+    await adopt_with(env, "1.0", with_project(PROJECT, domain={"name": "shared"}))
 
     await edit(env, mappingSchemaVersion=None)
 
     assert (version(env), (await held(env))["cause"]) == ("1.0", "RemovesAssignments")
+
+    await edit(env, mappings=with_project(PROJECT | {"domain": {"name": "corp"}}, domain={"name": "shared"}))
+    assert version(env) == "3.0"

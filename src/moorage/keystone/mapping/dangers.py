@@ -49,7 +49,7 @@ class Choice(NamedTuple):
         """Whether it can name an object of the domain that has the administrator and the service accounts."""
         if self.domain is None or self.is_any_domain:
             return True
-        return str(self.domain.get("id") or self.domain.get("name") or "").lower() == "default"
+        return str(self.domain.get("id") or self.domain.get("name")).lower() == "default"
 
     def can_be(self, value: str) -> bool:
         return not any(value in source.get("blacklist", ()) for source in self.sources)
@@ -109,8 +109,7 @@ def _open_sources(rule: JsonObject, kind: Kind, text: str) -> tuple[JsonObject, 
 
     A prefix or suffix, as in `sso-{0}`, keeps a claim away from the cloud's own names, unless it is part of `admin`.
     """
-    has_own_names = bool(_PLACEHOLDER.sub("", text)) and not can_become(text, _ADMIN)
-    if has_own_names:
+    if not can_become(text, _ADMIN):
         return ()
 
     entries = value_entries(rule)

@@ -63,6 +63,7 @@ LOST = {
     "a blacklisted value": (claimed(blacklist=["a", "b"]), claimed(blacklist=["b"]), "remote"),
     "the type of the next entry": (ops(MAIL, outside("a")), ops(outside("a", claim="mail")), "remote"),
     "the condition of an account": (rule(USER, SUB, among("a")), ANYONE, "remote"),
+    "two entries around one that stays": (ops(GROUPS, among("a"), NO_LEAVER), ops(among("a")), "remote"),
     "the name": (ANYONE, rule(UNNAMED, SUB), "local.user.name"),
     "the user": (ops(), rule(member("ops"), SUB), "local.user"),
 }
@@ -118,6 +119,24 @@ STATED = {
     "a rule for another group": ([ANYONE, STAFF], [ANYONE, rule(member("all"), SUB)]),
     "a rule that is split": ([ops(among("a"))], [ANYONE, team("ops", "a")]),
     "a rule that another one covers": ([ops(), ops(MAIL, among("a"))], [ops(), ops(MAIL)]),
+    "an exclusion that moves to the claim above": ([ops(MAIL, outside("a"))], [ops(MAIL, outside("a", claim="mail"))]),
+    "an exclusion by another claim": ([ops(outside("a", "b"))], [ops(outside("a", claim="roles"))]),
+    "one value less, for another group": ([ops(among("a", "b"))], [rule([*OPS, member("x")], SUB, among("a"))]),
+    "an implied claim, for another group": ([ops(GROUPS, among("a"))], [rule([*OPS, member("x")], SUB, among("a"))]),
+    "a claim with its placeholder, after conditions": (
+        [rule(WITH_MAIL, SUB, among("a"), outside("b"), MAIL)],
+        [rule(USER, SUB, among("a"), outside("b"))],
+    ),
+    "claimed groups that become a fixed one": ([claimed(whitelist=["a"])], [rule(OPS, SUB, among("a"))]),
+    "a user for a deleted group": ([STAFF], [ANYONE]),
+    "a group for a deleted user": ([ANYONE, rule(USER, SUB, among("a"))], [ANYONE, rule(member("all"), SUB)]),
+    "merged rules": ([ops(among("a")), ops(among("b"), MAIL)], [ops(among("a", "b"))]),
+    "a deleted rule beside one for its group": ([ops(among("a")), rule(OPS, SUB, MAIL)], [rule(OPS, SUB, MAIL)]),
+    "a user who never had a name": ([rule(UNNAMED, SUB)], [rule(UNNAMED, SUB, among("a"))]),
+    "the name of a local user": (
+        [rule({"user": {"id": "{0}", "name": "x", "type": "local"}}, SUB)],
+        [rule({"user": {"id": "{0}", "type": "local"}}, SUB)],
+    ),
     "another name": ([ANYONE], [rule({"user": {"id": "{0}", "name": "x-{0}"}}, SUB)]),
 }
 
@@ -136,11 +155,54 @@ def test_stated_edit_rolls_out(before, after):
         ([rule(project("web"), SUB, among("a"))], [rule(project("web", "admin"), SUB)]),
         ([claimed(whitelist=["a"])], [rule([*CLAIMED, member("all")], SUB, GROUPS)]),
         ([ops(among("a"))], [ANYONE]),
+        ([rule(USER, SUB, among("a"))], [ops()]),
+        ([ops(MAIL)], [rule([*OPS, member("x")], SUB)]),
+        ([ops(among("a"), among("b", claim="teams"))], [ops(among("a", claim="roles"))]),
+        ([ops(outside("a", "b"), outside("b", claim="teams"))], [ops(outside("a"), outside("b", claim="teams"))]),
     ],
-    ids=["a new exclusion", "a new value", "another rule of the group", "another role", "another group", "no group"],
+    ids=[
+        "a new exclusion",
+        "a new value",
+        "another rule of the group",
+        "another role",
+        "another group",
+        "no group",
+        "a first group",
+        "a group without the claim",
+        "one replacement for two",
+        "a value of two lists",
+    ],
 )
 def test_stated_value_does_not_excuse_a_lost_line(before, after):
     assert gate(held(backend(before), backend(after))).held
+
+
+def test_each_rule_reports_its_own_loss_with_the_line_to_write():
+    before = [ops(among("a")), rule(member("g"), SUB, MAIL)]
+
+    with_line, without_line = lost_lines(backend(before), backend([ops(), rule(member("g"), SUB)]))
+
+    assert (with_line.path, without_line.path) == ("spec.mappings[0].remote", "spec.mappings[1].remote")
+    assert ("anyOneOf" in with_line.effect, "write" in without_line.effect) == (True, False)
+
+
+def test_new_entry_replaces_a_list_before_a_required_claim():
+    (lost,) = lost_lines(backend([ops(MAIL, among("a"))]), backend([ops(among("b", claim="roles"))]))
+
+    assert "mail" in lost.before
+
+
+@pytest.mark.parametrize("stated", [outside("x"), MAIL])
+def test_restored_entry_leaves_the_stated_ones(stated):
+    (restored,) = compared_rules(backend([ops(among("a"))]), backend([ops(stated)])).restored
+
+    assert restored == backend([ops(among("a"), stated)]).spec.mappings[0]
+
+
+def test_lost_user_without_an_id_has_no_name_to_lose():
+    assert not list(
+        lost_lines(backend([rule({"user": {"name": "{0}"}}, SUB)]), backend([rule({"user": {"email": "{0}"}}, SUB)]))
+    )
 
 
 REMOVALS = {
@@ -212,6 +274,18 @@ def test_role_ownership(type_, value, is_in_effect, is_held):
     gated = gate(with_fields(accepted, role_ownership=value).model_copy(update={"status": status}))
 
     assert (bool(gated.held), gated.backend.spec.role_ownership) == (is_held, "All" if is_held else value)
+
+
+def test_manifests_alone_show_a_lost_ownership():
+    (lost,) = lost_lines(with_fields(backend([ANYONE]), role_ownership="All"), backend([ANYONE]))
+
+    assert (lost.path, lost.before) == ("spec.roleOwnership", "All")
+
+
+def test_incomplete_backend_loses_no_scope():
+    complete = backend([ANYONE])
+    for incomplete in (with_fields(complete, oidc=None), with_fields(complete, mappings=None)):
+        assert [*lost_lines(complete, incomplete), *lost_lines(incomplete, complete)] == []
 
 
 @pytest.mark.parametrize(

@@ -9,6 +9,7 @@ from tests.keystone.roles import group
 
 from moorage.keystone.backend.admission import ADMISSION
 from moorage.keystone.backend.settings.mappings import open_claims
+from moorage.keystone.mapping.dangers import open_choices
 from moorage.schema.review import Review, to_verdict
 
 DEFAULT = {"name": "Default"}
@@ -49,6 +50,7 @@ REFUSED = {
     "one group of Default": (rule({"group": {"name": "{0}", "domain": DEFAULT}}, GROUPS), "group.name"),
     "a group by ID": (rule({"group": {"id": "{0}"}}, GROUPS), "group.id"),
     "groups by ID": (rule({"groupIds": "{0}"}, GROUPS), "groupIds"),
+    "a user from a numberless placeholder": (rule(local_user(name="{}"), SUB), "user.name"),
     "a role": (rule(project("web", "{0}"), GROUPS), "projects[0].roles"),
 }
 
@@ -62,6 +64,8 @@ ADMITTED = {
     "listed users": rule(local_user(), SUB, among("alice", "bob", claim="sub")),
     "whitelisted users": rule(local_user(), SUB | {"whitelist": ["alice"]}),
     "a pattern for a company": rule(local_user(), SUB, among("^.*@corp$", claim="sub", regex=True)),
+    "a listed name that looks like a pattern": rule(local_user(), SUB, among("a", claim="sub")),
+    "a pattern that Keystone cannot compile": rule(local_user(), SUB, among("(", claim="sub", regex=True)),
     "a user with a prefix": rule(local_user(name="sso-{0}"), SUB),
     "a fixed user": rule(local_user(name="monitor"), SUB),
     "a user of a directory": rule(local_user(CORP), SUB),
@@ -90,11 +94,37 @@ def test_limited_claim_is_admitted(given):
         (rule(member("admins"), SUB, among("https://idp", claim="OIDC-iss")), ["remote"]),
         (rule(member("admins"), among(".*", regex=True)), ["remote"]),
         (rule(member("staff"), SUB), []),
+        (rule({"projects": [{"name": "admins", "domain": {"name": "acme"}}]}, SUB), []),
         (rule({"group": {"name": "admins", "domain": CORP}}, SUB), []),
     ],
 )
 def test_stated_danger_is_a_warning(given, warned):
     assert judged(given, [group("admins", "admin"), group("staff", "member")]) == ([], warned)
+
+
+@pytest.mark.parametrize(
+    ("case", "words"),
+    [
+        ("a user of Default", "any user of the Default domain"),
+        ("a user by ID", "any user whose ID"),
+        ("groups of Default", "any group of domain Default"),
+        ("groups of any domain", "any group of any domain"),
+        ("groups by ID", "any group by its ID"),
+        ("a role", "any role"),
+    ],
+)
+def test_refusal_names_what_the_claim_can_reach(case, words):
+    warned = rule(project("web", "admin"), SUB)
+
+    (refusal,) = open_claims.refusals(backend([REFUSED[case][0], warned]).spec)
+
+    assert words in refusal.detail
+
+
+def test_domain_that_is_given_by_its_id_is_named_if_possible():
+    (choice,) = open_choices(rule(groups_of({"id": "default"}), GROUPS))
+
+    assert [choice.risk(name).split()[-1] for name in ("", "Default")] == ["default", "Default"]
 
 
 def test_stored_rule_blocks_no_update():

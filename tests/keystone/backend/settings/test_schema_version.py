@@ -16,6 +16,7 @@ LAB = rule(project("lab"), among("lab"))
 CLAIMED = rule({"projectsJSON": "{0}"}, {"type": "projects"})
 WITHOUT_ROLES = rule({"projects": [{"name": "lab"}]}, among("lab"))
 ELSEWHERE = rule({"projects": [{"name": "x", "domain": {"name": "corp"}, "roles": [{"name": "member"}]}]}, among("x"))
+OF_CORP = {"groups": "staff", "domain": {"name": "corp"}}
 
 
 def beside_groups(domain):
@@ -56,6 +57,12 @@ def test_line_keeps_the_oldest_schema_that_the_rules_allow(rules, version):
         ([beside_groups({"id": "corp"})], None, None, ["spec.mappings[0].local[0].projects[0].domain"], False),
         ([beside_groups({"name": "corp"})], "3.0", None, [], False),
         ([beside_groups({"name": "acme"})], None, None, [], False),
+        ([beside_groups({"id": "acme"})], None, None, [], False),
+        ([beside_groups(None)], None, None, [], False),
+        ([rule(project("lab") | {"domain": {"name": "corp"}}, among("lab"))], None, None, [], False),
+        ([LAB, rule(OF_CORP, among("a"))], None, None, [], False),
+        ([rule(ELSEWHERE["local"][0] | OF_CORP, among("a"))], None, None, [], False),
+        (None, None, 28, [], False),
     ],
 )
 def test_check(rules, stated, major, errors, warns):

@@ -43,7 +43,7 @@ def _lost_scopes(old: Spec, new: Spec) -> Iterator[Edit]:
     if old.oidc is None or new.oidc is None:
         return
 
-    is_stated = new.oidc.scopes != DEFAULT_SCOPES and not set(new.oidc.scopes) <= set(old.oidc.scopes)
+    is_stated = new.oidc.scopes != DEFAULT_SCOPES and any(scope not in old.oidc.scopes for scope in new.oidc.scopes)
     claims = {bare_name(remote.type).lower() for rule in new.mappings or () for remote in rule.remote}
     lost = ", ".join(sorted(claims.intersection(old.oidc.scopes).difference(new.oidc.scopes)))
     if lost and not is_stated:
@@ -53,7 +53,7 @@ def _lost_scopes(old: Spec, new: Spec) -> Iterator[Edit]:
 
 def _lost_attributes(old: Spec, new: Spec) -> Iterator[Edit]:
     """Yield the SAML attributes that the proxy would stop forwarding although a rule still reads them."""
-    if old.saml is None or old.keystone_ref.is_external:
+    if old.saml is None:
         return
 
     forwarded = {name.upper() for name in old.saml.forwarded}

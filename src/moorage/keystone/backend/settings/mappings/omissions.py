@@ -81,7 +81,7 @@ def compare_rules(accepted: Sequence[MappingRule], spec: Spec, replaced: Collect
             if not _is_enforced_anyway(entry, spec, position) and _key(old, entry) not in replaced
         }
         with_entries = _with_entries(old, new, lost)
-        if lost and _changes_access(accepted, with_entries, new):
+        if _changes_access(accepted, with_entries, new):
             omissions += [Omission(edit, _key(old, entry)) for entry, edit in lost.items()]
             restored[position] = with_entries
 
@@ -131,7 +131,7 @@ def _continues(old: MappingRule, new: MappingRule) -> bool:
     """Whether the new rule gives something that the old one gave. Other groups or projects make it a new rule."""
     if grants_of(old) and grants_of(new):
         return _shares_grant(old, new)
-    return old.remote == new.remote or bool(_user_of(old) and _user_of(new))
+    return bool(_user_of(old) and _user_of(new))
 
 
 def _shares_grant(old: MappingRule, new: MappingRule) -> bool:
@@ -166,7 +166,7 @@ def _stated_entries(old: MappingRule, new: MappingRule) -> list[MappingRemote]:
     joined = [
         entry.model_copy(update={"type": above.type})
         for above, entry in pairwise(old.remote)
-        if _kind(above) == _PRESENCE and above not in new.remote
+        if above not in new.remote
     ]
     return [entry for entry in new.remote if entry in old.remote or entry not in joined]
 
@@ -190,7 +190,7 @@ def _is_source(entry: MappingRemote) -> bool:
 def _is_same_list(old: MappingRemote, new: MappingRemote) -> bool:
     """Whether the new entry states the same list for the same claim, even if it is empty."""
     kind = _kind(old)
-    states_list = _kind(new) == kind or (kind != _PRESENCE and getattr(new, kind) is not None)
+    states_list = kind != _PRESENCE and getattr(new, kind) is not None
     return claim_of(old.type) == claim_of(new.type) and states_list
 
 
@@ -219,7 +219,7 @@ def _is_unused_source(entry: MappingRemote, old: MappingRule, new: MappingRule) 
 
     placeholder = f"{{{[*filter(_is_source, old.remote)].index(entry)}}}"
     was_used = any(placeholder in local.model_dump_json() for local in old.local)
-    is_still_read = any(_is_source(item) and item.type == entry.type for item in new.remote)
+    is_still_read = any(item.type == entry.type for item in filter(_is_source, new.remote))
     return was_used and not is_still_read
 
 
@@ -249,9 +249,8 @@ def _with_entries(old: MappingRule, new: MappingRule, lost: Collection[MappingRe
 
 def _changes_access(accepted: Sequence[MappingRule], restored: MappingRule, new: MappingRule) -> bool:
     """Whether the omission matters. It does not if other conditions imply the lost one, or other rules give as much."""
-    if Effect.WIDENS_ACCESS not in of_rules(keystone_rules([restored]), keystone_rules([new])):
-        return False
-    return all(Effect.WIDENS_ACCESS in of_rules(keystone_rules([old]), keystone_rules([new])) for old in accepted)
+    effects = (of_rules(keystone_rules([rule]), keystone_rules([new])) for rule in (restored, *accepted))
+    return all(Effect.WIDENS_ACCESS in found for found in effects)
 
 
 # --- the user
@@ -266,7 +265,7 @@ def _lost_user(path: str, old: MappingUser, new: MappingRule, declared: Sequence
     """Describe a lost name, or the loss of the only user. Keystone then takes Apache's REMOTE_USER instead."""
     if not any(map(_user_of, declared)):
         effect = "users get new accounts that are named by the web server, without their roles and resources"
-        return Edit(f"{path}.user", old.id or old.name or "", "", effect)
+        return Edit(f"{path}.user", "a mapped user", "", effect)
 
     user = _user_of(new)
     if user and user.id and old.name and not user.name and user.type != "local":
@@ -282,6 +281,6 @@ def _with_user(rule: MappingRule, old: MappingUser) -> MappingRule:
             entries[index] = entry.model_copy(update={"user": entry.user.model_copy(update={"name": old.name})})
             break
     else:
-        entries.insert(0, MappingLocal.model_validate({"user": old}))
+        entries.append(MappingLocal.model_validate({"user": old}))
 
     return rule.model_copy(update={"local": tuple(entries)})

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.settings.assignments import assignments_of
 from moorage.keystone.mapping.dangers import Choice, Kind, open_choices, selects_users
-from moorage.keystone.mapping.references import references_in
+from moorage.keystone.mapping.references import Reference, references_in
 from moorage.keystone.mapping.rules import ANY_VALUE, keystone_rules
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal
@@ -48,9 +48,10 @@ def _finding(rule_path: str, choice: Choice) -> Finding:
 
 def _gives_admin(spec: Spec, rule: JsonObject) -> bool:
     admin_groups = {item.group for item in assignments_of(spec) if item.role.lower() == "admin"}
+    own_domain = Reference("domain", name=spec.domain.name)
 
     for reference in references_in(rule["local"]):
-        is_own_group = reference.kind == "group" and reference.domain and reference.domain.name == spec.domain.name
+        is_own_group = reference.kind == "group" and reference.domain == own_domain
         if is_own_group and reference.name in admin_groups:
             return True
         if reference.kind == "role" and reference.name.lower() == "admin":

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.keystone.mapping.rules import (
+    PROJECTS_JSON,
     SCHEMA_1,
     SCHEMA_2,
     SCHEMA_3,
@@ -47,12 +48,12 @@ def projects_in_groups_domain(spec: Spec, local: MappingLocal) -> list[int]:
 
 def moved_projects(spec: Spec) -> list[str]:
     """Return the paths of the projects that would get their groups' domain without a stated version."""
-    if not defaults_to_schema_3(spec):
+    if spec.mappings is None or not defaults_to_schema_3(spec):
         return []
 
     return [
         f"spec.mappings[{number}].local[{position}].projects[{index}].domain"
-        for number, rule in enumerate(spec.mappings or ())
+        for number, rule in enumerate(spec.mappings)
         for position, local in enumerate(rule.local)
         for index in projects_in_groups_domain(spec, local)
     ]
@@ -63,7 +64,7 @@ def check(spec: Spec, major: int | None) -> Iterator[Finding]:
     version = declared_version(spec)
     rules = keystone_rules(spec.mappings)
 
-    if not revokes_roles(version) and any(local.projects_json for rule in spec.mappings or () for local in rule.local):
+    if not revokes_roles(version) and any(PROJECTS_JSON in local for rule in rules for local in rule["local"]):
         yield invalid(_PATH, version, 'a rule has projectsJSON, which needs "3.0"')
     elif grants_project_roles(rules) and not revokes_roles(version):
         yield (
