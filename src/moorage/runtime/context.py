@@ -128,8 +128,8 @@ class ReconcileContext:
     proxy: WorkloadHttp | None = field(default=None, repr=False)
     probes: Prober = field(default_factory=Prober, repr=False)
     is_command: bool = False
-    published: Mapping[tuple[Key, str], str] = field(default_factory=dict)
     late_requests: LateRequests = field(default_factory=LateRequests, repr=False)
+    published: Mapping[tuple[Key, str], str] = field(default_factory=dict)
     _settled: dict[tuple[ResourceType, Key], tuple[str, str]] = field(default_factory=dict, init=False, repr=False)
 
     def now(self) -> datetime:

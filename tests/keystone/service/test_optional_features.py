@@ -337,6 +337,7 @@ async def take_over(env):
         (CRON_JOB, "keystone-trust-flush", {"spec": {"schedule": "0 * * * *", "jobTemplate": job}}),
         (CRON_JOB, "keystone-fernet-rotate", {"spec": {"schedule": "0 0 * * 0", "jobTemplate": job}}),
         (SECRET, "keystone-fernet-keys", {"data": keys}),
+        (SECRET, "keystone-credential-keys", {"data": keys}),
         (SECRET, "keystone-fernet-keys-rotation", {}),
     ]
     for kind, name, body in children:

@@ -160,7 +160,7 @@ def _status(state: KeystoneState) -> JsonObject:
     live = state.child(DEPLOYMENT, state.name)
     return {
         "endpoint": state.keystone.public_endpoint if live is not None else stored.endpoint,
-        "publishedEndpoint": stored.published_endpoint,
+        **({"publishedEndpoint": stored.published_endpoint} if stored.published_endpoint else {}),
         **upgrade_progress.status(state),
         "skippedBackends": _skipped(state) or None,
         "backendFault": backend_fault(state),

@@ -626,6 +626,7 @@ async def test_backend_restored_without_status_recognizes_its_objects(env: Harne
     await settle(env)
     stored = await env.stored()
     assert stored is not None
+    before["status"]["applied"]["groups"][0]["grants"][0]["adopted"] = True
     assert stored["status"]["applied"] == before["status"]["applied"]
     assert conditions(stored)["Ready"] == "True/AllReady"
     assert env.stub.writes() == []

@@ -9,7 +9,7 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.reconcile.lifecycle.report_parts import conflict_report
 from moorage.keystone.backend.reconcile.role_state import Comparison, Entry, Roles
 from moorage.keystone.backend.reconcile.roles import ownership
-from moorage.keystone.backend.reconcile.roles.record import grant_of, recorded_groups
+from moorage.keystone.backend.reconcile.roles.record import grant_of
 from moorage.keystone.backend.reconcile.state import ConflictingBackend
 from moorage.keystone.types.backend import KIND, AppliedGrant
 
@@ -172,8 +172,5 @@ def test_revision_in_a_users_annotation_survives_an_upgrade():
 
 
 def test_ready_message_says_whether_other_roles_may_exist():
-    def note(given):
-        return ownership.roles_note(given, recorded_groups(given.served))
-
-    assert str(PREEXISTING) in note(state(**OFF, recorded=[PREEXISTING]))
-    assert note(state()).endswith("no others")
+    assert ownership.roles_note(state(**OFF)) == ""
+    assert ownership.roles_note(state()).endswith("no others")

@@ -179,14 +179,15 @@ async def test_imported_role_is_revoked_without_a_record(env):
     assert granted(env) == {STAFF}
 
 
-async def test_deletion_leaves_imported_roles(env):
-    imported = by_hand(env, "ops", "member")
+async def test_deletion_revokes_only_declared_roles(env):
+    by_hand(env, "ops", "member")
     await own(env, MEMBER, group("ops", "member"))
+    undeclared = by_hand(env, "ops", "reader")
 
     await env.delete()
     await env.settle()
 
-    assert (await env.get(), env.cloud.federated.grants) == (None, {imported})
+    assert (await env.get(), env.cloud.federated.grants) == (None, {undeclared})
 
 
 @both_sources
