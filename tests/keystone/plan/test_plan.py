@@ -67,6 +67,21 @@ async def test_applied_manifests_change_nothing_until_they_are_deleted(env, clus
     assert not deletion.obstacles
 
 
+@pytest.mark.parametrize(("on_delete", "action"), [(None, "update"), ("Delete", "delete")])
+async def test_deletion_shows_what_happens_to_federated_users(env, on_delete, action):
+    backend = oidc(roles=())
+    backend["spec"] |= {"onDelete": on_delete} if on_delete else {}
+    manifests = [*prerequisites(env.auth_url), backend]
+    await env.apply(manifests)
+    before = dict(env.cloud.federated.log_in("acme", "ann"))
+
+    deletion = await env.plan(manifests, delete=True)
+
+    [change] = (item for item in deletion.changes if item.title == "user ann")
+    assert (change.action, change.effects, deletion.obstacles) == (action, {"cuts access"}, [])
+    assert list(env.cloud.federated.users.values()) == [before]
+
+
 async def test_secrets_that_were_stored_by_hand_are_hidden(env):
     clouds.add_directory(env.cloud)
     for config in env.cloud.configs.values():

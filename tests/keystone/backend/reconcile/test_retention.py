@@ -109,6 +109,16 @@ async def test_held_backend_deletes_no_retained_user(env):
     assert len(env.cloud.federated.users) == len(env.cloud.federated.providers) == 1
 
 
+async def test_backend_of_another_domain_does_not_get_the_provider(env):
+    spec = await attach(env)
+    ann = env.cloud.federated.log_in("staff", "ann")
+    await delete(env)
+
+    await create(env, merge_patch(spec, {"domain": {"name": "other"}, "oidc": {"protocolID": "mapped"}}))
+
+    assert (await env.reason("FederationObjectsReady", "staff"), is_usable(ann)) == ("ForeignFederationObject", False)
+
+
 @both_kinds
 async def test_issuer_is_free_for_another_backend(env):
     spec = await attach(env)

@@ -155,6 +155,7 @@ def test_stated_edit_rolls_out(before, after):
         ([rule(project("web"), SUB, among("a"))], [rule(project("web", "admin"), SUB)]),
         ([claimed(whitelist=["a"])], [rule([*CLAIMED, member("all")], SUB, GROUPS)]),
         ([ops(among("a"))], [ANYONE]),
+        ([ops(among("a"), NO_LEAVER), ops(among("b"), NO_LEAVER)], [ops(among("a"), NO_LEAVER), ops()]),
         ([rule(USER, SUB, among("a"))], [ops()]),
         ([ops(MAIL)], [rule([*OPS, member("x")], SUB)]),
         ([ops(among("a"), among("b", claim="teams"))], [ops(among("a", claim="roles"))]),
@@ -167,6 +168,7 @@ def test_stated_edit_rolls_out(before, after):
         "another role",
         "another group",
         "no group",
+        "a similar rule",
         "a first group",
         "a group without the claim",
         "one replacement for two",
@@ -231,6 +233,12 @@ def test_addition_waits_for_a_lost_line(before, after):
     assert gate(held(accepted, backend([ops(), *before]))).backend.spec == accepted.spec
 
 
+def test_removed_value_does_not_wait_for_a_lost_line_of_its_rule():
+    gated = gate(held(backend([ops(among("a", "b"), NO_LEAVER)]), backend([ops(among("a"))])))
+
+    assert gated.backend.spec == backend([ops(among("a"), NO_LEAVER)]).spec
+
+
 def test_removal_in_the_same_rule_does_not_wait():
     gated = gate(held(backend([ops(among("a"))]), backend([ops(NO_LEAVER)])))
 
@@ -243,6 +251,15 @@ def test_new_claim_waits_for_the_settings_that_supply_it(settings):
     declared = backend([ops(outside("x", claim="mail"))], **settings)
 
     assert gate(held(accepted, declared)).backend.spec == accepted.spec
+
+
+@pytest.mark.parametrize(("accepted_version", "served_version"), [(None, "1.0"), ("3.0", "3.0")])
+def test_stated_version_outranks_the_default_during_a_hold(accepted_version, served_version):
+    rules = [rule([USER, project("web")], SUB)]
+    accepted = with_fields(backend(rules), mapping_schema_version=accepted_version)
+    declared = with_fields(backend(rules, protocolID="renamed"), mapping_schema_version="1.0")
+
+    assert gate(held(accepted, declared)).backend.spec.mapping_schema_version == served_version
 
 
 def test_condition_that_stayed_during_a_hold_is_no_lost_line():

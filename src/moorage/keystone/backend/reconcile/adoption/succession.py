@@ -58,6 +58,10 @@ def source_digest(backend: KeystoneIdentityBackend) -> str:
     return json_digest(_user_source(backend))
 
 
+def source_fields(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
+    return tuple(_user_source(backend))
+
+
 def _digests(backend: KeystoneIdentityBackend) -> dict[str, str]:
     return {path: json_digest([path, value]) for path, value in _user_source(backend).items()}
 

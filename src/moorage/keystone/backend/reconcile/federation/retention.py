@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
-from moorage.keystone.backend.reconcile.adoption.succession import source_digest
+from moorage.keystone.backend.reconcile.adoption.succession import source_digest, source_fields
 from moorage.keystone.backend.settings import causes, markers
 from moorage.openstack.identity.federation import IdentityProvider
 
@@ -25,15 +25,13 @@ def held_return(state: FederationState, provider: IdentityProvider) -> HeldChang
         return None  # the claim to the domain covered the source of users
 
     sources = (markers.retained_source(provider), source_digest(state.served))
-    revision = f"{ID_REVISION_PREFIX}{json_digest([provider.id, *sources])[:8]}"
+    revision = f"{ID_REVISION_PREFIX}{json_digest([provider.id, *sources])}"
     if sources[0] == sources[1] or is_forced(state.served.metadata.annotations, revision):
         return None
 
-    block = f"spec.{state.served.spec.type.lower()}"
-    fields = ("spec.oidc.issuer" if state.served.spec.oidc else "spec.saml.idpEntityID", f"{block}.protocolID")
     message = (
         f"identity provider {provider.id} belonged to an earlier backend, which identified users differently."
         " With these settings, users may get new IDs or the accounts of earlier users. Restore the earlier values,"
         " or set another identityProviderName"
     )
-    return HeldChange(causes.ADOPTION_DIFFERS, revision, message, (*fields, "spec.mappings"))
+    return HeldChange(causes.ADOPTION_DIFFERS, revision, message, source_fields(state.served))

@@ -100,7 +100,7 @@ def _is_enforced_anyway(entry: MappingRemote, spec: Spec, position: int) -> bool
 
 
 def _key(rule: MappingRule, part: MappingRemote | MappingUser) -> str:
-    return json_digest([item.to_wire() for item in (*rule.local, part)])[:8]
+    return json_digest([item.to_wire() for item in (*rule.local, part)])
 
 
 # --- pairing rules

@@ -48,12 +48,10 @@ def projects_in_groups_domain(spec: Spec, local: MappingLocal) -> list[int]:
 
 def moved_projects(spec: Spec) -> list[str]:
     """Return the paths of the projects that would get their groups' domain without a stated version."""
-    if spec.mappings is None or not defaults_to_schema_3(spec):
-        return []
-
+    rules = (spec.mappings or ()) if spec.mapping_schema_version is None else ()
     return [
         f"spec.mappings[{number}].local[{position}].projects[{index}].domain"
-        for number, rule in enumerate(spec.mappings)
+        for number, rule in enumerate(rules)
         for position, local in enumerate(rule.local)
         for index in projects_in_groups_domain(spec, local)
     ]
