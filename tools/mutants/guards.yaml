@@ -91,6 +91,11 @@ moorage/keystone/backend/settings/oidc/bearer.py:
   functions: [_check_age, partial_logins]
 moorage/keystone/backend/settings/federation/user_ids.py:
   tests: [tests/keystone/backend/settings/test_user_ids.py]
+  equivalent:
+    - reason: Both lists have one entry for each rule.
+      mutants:
+        - "_unchecked_claims: for rule, claims in zip(rules, of_rules, strict=True): -> for rule, claims in zip(rules, of_rules, strict=False):"
+        - "with_id_conditions: return [{**rule, 'remote': [*rule['remote'], *({'type': claim, 'not_any_of': ['']} for claim in claims)]} for rule, claims in zip(rules, _unchecked_claims(spec), strict=True)] -> return [{**rule, 'remote': [*rule['remote'], *({'type': claim, 'not_any_of': ['']} for claim in claims)]} for rule, claims in zip(rules, _unchecked_claims(spec), strict=False)]"
 moorage/keystone/backend/settings/compare/provider_defaults.py:
   tests: [tests/keystone/backend/rollout/test_provider_defaults.py]
 moorage/keystone/backend/reconcile/federation/report.py:

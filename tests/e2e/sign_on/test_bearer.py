@@ -27,6 +27,7 @@ ANN = {"preferred_username": "ann", "groups": ["eng"]}
 UID = "urn:oid:0.9.2342.19200300.100.1.1"
 ALIASES = {"username": UID, "subject": "urn:oid:2.5.4.3", "groups": "urn:oid:1.3.6.1.4.1.5923.1.5.1.1"}
 SHORTEST_SESSION = 15
+AS_JSON = 'JSON:{"name": "eng", "domain": {"name": "acme"}}'
 
 
 @pytest.fixture(scope="module", params=[Deployed, pytest.param(Existing, marks=pytest.mark.acceptance)])
@@ -299,8 +300,8 @@ class TestTokenAge:
     def with_joined_values(self, serve):
         return serve(oauth2JWT={"enabled": True}, valueDelimiter=";")
 
-    @pytest.mark.parametrize("groups", ["lunch;eng", ["lunch", "eng"]], ids=str)
-    async def test_stated_delimiter_splits_a_string(self, with_joined_values, token, groups):
+    @pytest.mark.parametrize("groups", ["lunch;eng", ["lunch", "eng"], ["['eng']"], [AS_JSON]], ids=str)
+    async def test_stated_delimiter_lets_every_value_through(self, with_joined_values, token, groups):
         found = await with_joined_values.bearer(token(0, groups=groups))
 
         assert "member" in await with_joined_values.scoped(found.token, ACME)

@@ -23,7 +23,8 @@ def provider(site):
 
 @pytest.fixture
 def env(site, provider, field):
-    documents = site.oidc(ACME, provider.issuer, **{field: {"enabled": True, "clientIDs": ["cli", "cli-jwt"]}})
+    age = {"maxTokenAgeSeconds": 0} if field == "oauth2Introspection" else {}  # the response has no iat
+    documents = site.oidc(ACME, provider.issuer, **{field: {"enabled": True, "clientIDs": ["cli", "cli-jwt"], **age}})
     documents[-1]["spec"]["mappings"] = [BY_SUBJECT]
     site.serve(documents)
     return site.env

@@ -4,7 +4,7 @@ import pytest
 from tests.keystone.external.federated import oidc, saml
 
 from moorage.keystone.backend.rollout.identity_gate import accepted_backend, gate, record
-from moorage.keystone.backend.settings.compare.provider_defaults import default_protections
+from moorage.keystone.backend.settings.compare.provider_defaults import default_protections, omitted_settings
 from moorage.keystone.backend.settings.federation.desired import rules_of
 from moorage.keystone.types.backend import FORCE_ROLLOUT, KIND
 
@@ -109,6 +109,21 @@ def test_protection_that_is_not_in_effect_is_held(manifest, values):
     # The hold lasts once the served settings are recorded.
     status = backend.status.model_copy(update={"accepted": record(served)})
     assert held_fields(backend.model_copy(update={"status": status})) == list(values)
+
+
+def test_rules_that_admit_no_empty_id_gain_no_waiver():
+    """Otherwise the next rule would be held, or inherit it."""
+    assert accepted_backend(unprotected(oidc())).spec == KIND.parse(oidc()).spec
+
+
+def test_directory_has_no_such_settings():
+    spec = KIND.parse(oidc()).spec.model_copy(update={"oidc": None})
+
+    assert (default_protections(spec), list(omitted_settings(spec, spec))) == ([], [])
+
+
+def test_hold_quotes_the_delimiter_for_yaml():
+    assert '`valueDelimiter: ";"`' in gate(edited(saml(valueDelimiter=";"), saml())).held.message
 
 
 def test_held_protections_leave_logins_alone():

@@ -76,6 +76,30 @@ def test_rule_that_could_rename_a_user_is_refused(claim, is_refused):
     assert refused(manifest) == ["spec.mappings[1].remote"] * is_refused
 
 
+def test_only_a_rule_with_a_user_needs_the_claims_and_the_refusal_shows_them():
+    manifest = with_group_rule("OIDC-sub")
+    manifest["spec"]["mappings"].append({"remote": [{"type": "OIDC-sub"}], "local": [{"group": {"id": "all"}}]})
+
+    (error,) = admit(manifest).errors
+    assert "`- type: OIDC-groups`" in error.detail
+
+    del manifest["spec"]["mappings"]
+    assert refused(manifest) == []
+
+
+def test_entra_ids_refusal_explains_its_backdating():
+    (error,) = admit(oidc(issuer=ENTRA_ID, oauth2JWT=ON | {"maxTokenAgeSeconds": 300})).errors
+
+    assert "Entra ID" in error.detail
+    assert "`maxTokenAgeSeconds: 600`" in error.detail
+
+
+def test_stating_the_default_age_removes_nothing():
+    accepted, declared = (KIND.parse(oidc(oauth2JWT=ON | {"maxTokenAgeSeconds": age})) for age in (None, 300))
+
+    assert without_removed_clients(accepted, declared).spec == accepted.spec
+
+
 def test_rule_for_browsers_excuses_no_other():
     manifest = with_group_rule("OIDC-sub")
     manifest["spec"]["mappings"][:0] = oidc(claim="OIDC-nonce")["spec"]["mappings"]

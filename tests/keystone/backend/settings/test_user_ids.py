@@ -3,7 +3,7 @@
 import pytest
 from tests.keystone.external.federated import oidc, saml
 
-from moorage.keystone.backend.settings.federation.user_ids import may_be_empty
+from moorage.keystone.backend.settings.federation.user_ids import may_be_empty, with_id_conditions
 from moorage.keystone.backend.settings.mappings.simulation import try_backend
 from moorage.keystone.types.backend import KIND
 
@@ -32,6 +32,17 @@ def test_empty_id_matches_no_rule_unless_allowed(choice, without_id):
     assert matched(spec, id="") == without_id
 
 
+def test_empty_oidc_claim_matches_no_rule():
+    spec = spec_of(oidc(), rule({"type": "OIDC-oid"}, {"type": "OIDC-name"}))
+
+    assert (matched(spec, oid="1"), matched(spec, oid="")) == ((0,), ())
+
+
+def test_backend_without_rules_or_provider_needs_no_condition():
+    assert not may_be_empty(spec_of(saml(), mappings=None))
+    assert with_id_conditions(spec_of(saml(), saml=None), []) == []
+
+
 def test_group_rule_serves_users_of_either_id_claim():
     spec = spec_of(saml(), rule(ID, NAME), rule({"type": "MELLON_other"}, NAME), GROUP_RULE)
 
@@ -50,6 +61,7 @@ def test_group_rule_serves_users_of_either_id_claim():
         (rule(ID, NAME, NAME | {"notAnyOf": [""]}), True),
         (rule(ID | {"notAnyOf": [""]}, NAME | {"notAnyOf": ["x"]}, ID, NAME), False),
         (rule(ID | {"anyOneOf": ["1"]}, NAME, user={"id": "{0}"}), True),
+        (rule(ID | {"notAnyOf": [""]}, NAME, user={"id": "{0}"}), True),
         (rule(NAME, user={"name": "{0}"}), False),
         (rule(NAME, user={"name": "{0}@corp"}), True),
         (rule(NAME, user={"id": "{{0}}"}), False),

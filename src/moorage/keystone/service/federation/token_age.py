@@ -33,8 +33,15 @@ function check(request)
     return apache2.DECLINED
   end
 
-  request:warn("the bearer token's iat is missing, in the future, or older than maxTokenAgeSeconds")
-  request.err_headers_out["WWW-Authenticate"] = 'Bearer error="invalid_token", error_description="token too old"'
+  local why = "token too old"
+  if issued_at then
+    request:warn("the bearer token's iat is in the future, or older than maxTokenAgeSeconds")
+  else
+    why = "token has no iat"
+    request:warn("the bearer token has no iat; if the provider never sends one, write maxTokenAgeSeconds: 0")
+  end
+
+  request.err_headers_out["WWW-Authenticate"] = 'Bearer error="invalid_token", error_description="' .. why .. '"'
   return 401
 end
 """

@@ -13,6 +13,7 @@ from moorage.core.edits import Edit
 from moorage.keystone.backend.settings.federation import user_ids
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import LONGEST_SECONDS, NO_AGE_LIMIT, SESSION_SECONDS
+from moorage.openstack.types import SecretRef
 from moorage.schema.model import Model
 
 _EFFECTS: Final = {
@@ -123,18 +124,22 @@ def _omitted_authorities(old: Spec, new: Spec) -> Iterator[Edit]:
 
     The test before rollout cannot judge that, because the operator may trust CAs that the web server does not.
     """
-    if old.oidc and new.oidc:
-        path = "spec.oidc"
-        before, after = old.oidc.ca_bundle_secret_ref, new.oidc.ca_bundle_secret_ref
-    elif old.saml and new.saml and new.saml.idp_metadata.url and old.saml.idp_metadata.url == new.saml.idp_metadata.url:
-        path = "spec.saml.idpMetadata"
-        before, after = old.saml.idp_metadata.ca_bundle_secret_ref, new.saml.idp_metadata.ca_bundle_secret_ref
-    else:
-        return
-
-    if before and not after:
+    before, after = _ca_reference(old), _ca_reference(new)
+    if before and not after and _metadata_url(old) == _metadata_url(new):
+        path = "spec.oidc" if new.oidc else "spec.saml.idpMetadata"
         effect = f"only public CAs would be trusted; restore `caBundleSecretRef: {{name: {before.name}}}`"
         yield Edit(f"{path}.caBundleSecretRef", before.name, "", effect)
+
+
+def _ca_reference(spec: Spec) -> SecretRef | None:
+    if spec.oidc:
+        return spec.oidc.ca_bundle_secret_ref
+    return spec.saml.idp_metadata.ca_bundle_secret_ref if spec.saml and spec.saml.idp_metadata.url else None
+
+
+def _metadata_url(spec: Spec) -> str | None:
+    """Return the only address that a SAML provider's CA is for. Another address may well have a public CA."""
+    return spec.saml.idp_metadata.url if spec.saml else None
 
 
 def default_protections(spec: Spec) -> list[Setting]:
