@@ -39,7 +39,7 @@ def test_the_pinned_modules_know_every_directive(env: SidecarHarness, tmp_path: 
     files = files_by_path(env.projection.files, env.projection.mounts)
     known = directives(tmp_path, files)
     text = b"\n".join(files[name] for name in ("httpd-base.conf", "conf.d/proxy.conf")).decode()
-    used = {line.split()[0].strip("</>").lower() for line in text.splitlines() if line.strip()}
+    used = {line.split()[0].strip("</>").lower() for line in text.splitlines() if line.strip()} - {"#"}
     assert {"oidccryptopassphrase", "mellonidp", "oidcoauthintrospectionendpoint"} <= used
     assert used - {name.lower() for name in known} == set()
 
