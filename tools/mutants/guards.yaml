@@ -35,7 +35,7 @@ moorage/keystone/backend/settings/compare/effects.py:
 moorage/keystone/backend/rollout/ldap_removals.py:
   tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
 moorage/keystone/backend/rollout/reverts.py:
-  tests: [tests/keystone/backend/rollout/test_ldap_removals.py]
+  tests: [tests/keystone/backend/rollout/test_ldap_removals.py, tests/keystone/backend/settings/test_ldap_defaults.py]
   equivalent:
     - reason: It only saves time in a reconcile without an edit.
       mutants:

@@ -81,7 +81,8 @@ _SUSPECTS: Final = (
     _Rule(
         rf"""(?ix)
         (?: (?:^|(?<=[\s"'])) {_FLAG} ["']? [=\s,]\s*                       # --password x, "--password", "x"
-        | (?:{_WORDS}) (?!\w*(?:ref|name)s?\b) [\w.-]* ["']? \s*[=:]\s*     # password: x, password_of_admin = x
+        | (?!pwdAccountLockedTime\b)                                        # an attribute in LDAP filters
+          (?:{_WORDS}) (?!\w*(?:ref|name)s?\b) [\w.-]* ["']? \s*[=:]\s*     # password: x, password_of_admin = x
         )
         ( {_QUOTED} | \{{[^}}]*\}}? | \[[^\]]*\]? | (?:{_SCHEME})?\S+ )"""
     ),

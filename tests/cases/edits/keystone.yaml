@@ -59,6 +59,11 @@ cases:
     new: {plugins: [{name: mine, configSection: Identity, config: {driver: ldap}}]}
     held: ["spec.extraConfig[identity][driver]"]
   defaults-spelled-out: {old: {}, new: {extraConfig: {identity_mapping: {generator: sha256, backward_compatible_ids: "Yes"}}}}
+  misread-enabled-flag:
+    new: &misread {image: {tag: 27.0.0}, extraConfig: {identity: {driver: ldap}, ldap: {user_enabled_attribute: active}}}
+    warnings: &ldap ["spec.extraConfig[ldap]"]
+    errors: *ldap
+  misread-enabled-flag-stored: {old: *misread, new: *misread, warnings: *ldap}
   assignment-driver: {old: {}, new: {extraConfig: {assignment: {driver: other}}}, warnings: ["spec.extraConfig[assignment][driver]"]}
   database-host: {old: {}, new: {database: {host: other.example.org}}, warnings: [spec.database.host]}
   default-port-spelled-out: {old: {}, new: {database: {port: 3306}}}

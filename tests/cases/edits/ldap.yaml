@@ -32,11 +32,14 @@ cases:
     new: {extraOptions: {user_enabled_attribute: active, user_attribute_ignore: "mail, enabled"}}
     warnings: [spec.extraOptions]
   enabled-flag-27.0.0:
-    new: &flag {extraOptions: {user_enabled_attribute: enabled}}
+    new: &flag {extraOptions: {user_enabled_attribute: active}}
     parent: {image: {tag: 27.0.0}}
     warnings: &affected ["spec.extraOptions[user_enabled_attribute]"]
+    errors: *affected
     asserts: upgrade to 27.0.1
-  enabled-flag-28.0.0: {new: *flag, parent: {image: {tag: v28.0.0-r1}}, warnings: *affected, asserts: upgrade to 28.0.1}
+  enabled-flag-stored: {old: *flag, new: *flag, parent: {image: {tag: 27.0.0}}, warnings: *affected}
+  enabled-flag-that-every-release-converts: {new: {extraOptions: {user_enabled_attribute: enabled}}, parent: {image: {tag: 27.0.0}}}
+  enabled-flag-28.0.0: {new: *flag, parent: {image: {tag: v28.0.0-r1}}, warnings: *affected, errors: *affected, asserts: upgrade to 28.0.1}
   enabled-flag-series: {new: *flag, parent: {image: {tag: "2025.1"}}, warnings: *affected, asserts: may let}
   enabled-flag-27.0.1: {new: *flag, parent: {image: {tag: 27.0.1}}}
   enabled-flag-29.0.0: {new: *flag, parent: {image: {tag: 29.0.0}}}

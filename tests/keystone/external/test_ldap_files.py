@@ -1,13 +1,18 @@
 """LDAP backends with `domainConfig: Files`."""
 
 import configparser
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
+from tests.keystone.external.stub_cloud import USER
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
+from moorage.keystone.backend.reconcile.ldap.external import installed_file
 from moorage.kube.resources import SECRETS
+from moorage.openstack.identity.directory import Directory
+from moorage.openstack.scripts.access_change import Access, Person, Samples
 
 FILE = "keystone.corp.conf"
 
@@ -78,6 +83,30 @@ async def test_lost_line_keeps_the_file_until_its_default_is_stated(env, publish
     await env.edit(ldap={"users": {"nameAttribute": "sn"}})
     await env.converge()
     assert b"user_name_attribute = sn" in (await env.files())[FILE]
+
+
+async def test_removal_is_not_ready_while_keystone_finds_the_leaver(env, published, monkeypatch):
+    leaver = "leaver"
+    before, after = Access([], {leaver: Person("1", frozenset())}), Access([], {})
+    monkeypatch.setattr(installed_file, "estimate", lambda _server, _edit: Samples(before, after, after))
+
+    works, list_users = env.probe, Directory.users
+    env.probe = lambda target: replace(works(target), server=target)
+
+    async def users(directory, domain, name=""):
+        is_admitted = name == leaver and "user_filter" not in env.cloud.files["corp"]
+        return await list_users(directory, domain, USER if is_admitted else name)
+
+    monkeypatch.setattr(Directory, "users", users)
+
+    await env.edit(ldap={"users": {"filter": "(!(uid=leaver))"}})
+    await env.converge()
+    assert await env.reason("ConfigProjected") == "ConfigurationIgnored"
+    assert (await env.get())["status"]["domainConfig"]["installed"]["leavers"] == [{"name": leaver}]
+
+    await install(env)
+    await env.converge()
+    assert await env.reason("Ready") == "AllReady"
 
 
 async def test_removal_that_cannot_be_verified_is_unknown_until_it_is_confirmed(env, published):

@@ -16,7 +16,9 @@ from tests.real.delegation.cloud import Cloud
 from tests.real.dirsrv import dirsrv
 from tests.real.samba import Samba, samba
 
+from moorage.keystone.backend.settings.compare.ldap_options import section_of
 from moorage.keystone.inspection.reader import Reader
+from moorage.keystone.types.backend import Spec
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(600)]
 
@@ -158,12 +160,13 @@ def check_disabling_stops_a_credential(directory, cloud, attached):
     assert authenticate(cloud, "application_credential", credential).status_code == 401
 
 
-def test_starttls_is_written(directory, tmp_path):
+def test_starttls_needs_only_the_ca(directory, tmp_path):
     done = init(tmp_path, directory, "--url", directory.url, "--start-tls", "--ca-file", directory.ca_file)
 
     assert done.returncode == 0, done.stderr
     *_, backend = yaml.safe_load_all(done.stdout)
-    assert backend["spec"]["extraOptions"]["use_tls"] == "true"
+    assert "use_tls" not in backend["spec"]["extraOptions"]
+    assert section_of(Spec.model_validate(backend["spec"]))["use_tls"] == "true"
 
 
 def test_wrong_password_costs_one_bind(directory, tmp_path):

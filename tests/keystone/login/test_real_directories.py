@@ -15,6 +15,8 @@ from tests.real.delegation.cloud import Cloud
 from tests.real.dirsrv import dirsrv, read_access_except
 from tests.real.samba import Samba, samba
 
+from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
+
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 CONF = "[identity]\ndomain_configurations_from_database = true\ncaching = false\n"
@@ -150,7 +152,7 @@ async def test_application_credential_of_a_disabled_account(site, directory, rea
     name = f"leaver{int(reads_flag)}"
     directory.add_member(GROUP, directory.add_user(name))
     flag_options = [name for name in directory.backend_spec()["extraOptions"] if name.startswith("user_enabled_")]
-    await site.attach({} if reads_flag else dict.fromkeys(flag_options))
+    await site.attach(dict.fromkeys(flag_options) | ({} if reads_flag else EVERYONE_ENABLED))
     login = site.log_in(name)
     path = f"/users/{login.json()['token']['user']['id']}/application_credentials"
     created = site.cloud.call(

@@ -101,7 +101,7 @@ def _removal(item: Manifest) -> str:
 
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
     result = _admit(given, stored)
-    late = [finding for finding in _release_warnings(result, given) if finding not in result.findings]
+    late = [finding for finding in _release_findings(result, given, stored) if finding not in result.findings]
     late += (*_kind_warnings(given), *_combination_warnings(result, given), *_secret_warnings(result, given))
     late += _user_id_warnings(result, given)
     return result._replace(findings=(*result.findings, *late))
@@ -195,22 +195,32 @@ def _finding(item: Manifest, severity: Literal["error", "warning"], path: str, r
     )
 
 
-def _release_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
+def _release_findings(result: LintResult, given: Sequence[Manifest], stored: Sequence[JsonObject]) -> Iterator[Finding]:
     """Check backends against a Keystone that follows them in the input, and so was unknown at their admission."""
     admitted = [Manifest("", 0, obj) for obj in result.admitted]
     keystones = {item.key: item.object for item in admitted if item.kind == "Keystone"}
     backends = [item for item in admitted if item.kind == "KeystoneIdentityBackend"]
     if not (keystones and backends):
         return
-    from moorage.keystone.backend.admission import ADMISSION, release_warnings
+    from moorage.keystone.backend.admission import ADMISSION, release_errors, release_warnings
 
     places = {(item.kind, item.key): item for item in given}
+    old = [Manifest("", 0, obj) for obj in stored if obj.get("kind") == ADMISSION.kind.kind]
+    old_options = {item.key: item.object.get("spec", {}).get("extraOptions") for item in old}
+
     for backend in backends:
         spec = ADMISSION.kind.parse({**backend.object, "status": {}}).spec
         keystone = keystones.get(backend.key._replace(name=spec.keystone_ref.name))
-        for text in () if spec.keystone_ref.is_external else release_warnings(spec, keystone):
-            if item := places.get((backend.kind, backend.key)):
-                yield _finding(item, "warning", path_of(text), "Warning", text)
+        item = places.get((backend.kind, backend.key))
+        if item is None or spec.keystone_ref.is_external:
+            continue
+
+        before = spec.model_copy(update={"extra_options": old_options.get(backend.key)})
+        for error in release_errors(spec, keystone):
+            if error not in release_errors(before, keystone):
+                yield _finding(item, "error", error.path, str(error.cause()["reason"]), error.message)
+        for text in release_warnings(spec, keystone):
+            yield _finding(item, "warning", path_of(text), "Warning", text)
 
 
 def _user_id_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:

@@ -98,8 +98,8 @@ def change_of(samples: Samples, *, is_revert: bool) -> AccessChange:
 
 
 def losses_of(samples: Samples) -> list[tuple[str, str]]:
-    """Return pairs of a name and a declared group that it loses. The group is empty for the login, which comes first."""
-    return sorted(_lost(samples.today, samples.declared), key=lambda pair: (pair[1], pair[0]))
+    """Return pairs of a name and a declared group that it loses. The group is empty for the login itself."""
+    return sorted(_lost(samples.today, samples.declared))
 
 
 def _lost(before: Access, after: Access) -> set[tuple[str, str]]:

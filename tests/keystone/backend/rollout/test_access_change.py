@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorage.openstack.scripts.access_change import Access, Person, Samples, change_of
+from moorage.openstack.scripts.access_change import Access, Person, Samples, change_of, losses_of
 
 
 def access(groups=("Staff", "ops"), **people):
@@ -128,6 +128,12 @@ def test_members_are_in_a_declared_group():
 
 def test_joined_samples_list_everything_once():
     assert access(["ops"], a="").joined(access(["ops", "hr"], b="")) == access(["ops", "hr"], a="", b="")
+
+
+def test_losses_name_the_login_or_the_group():
+    today, declared = access(a="", b="staff", c="staff"), access(b="", c="staff", d="")
+
+    assert losses_of(Samples(today, declared, declared)) == [("a", ""), ("b", "Staff")]
 
 
 def test_affected_names_differ_in_either_direction():

@@ -13,6 +13,7 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.health import PROBE_AT
 from moorage.keystone.backend.rollout.identity_gate import gate, record
 from moorage.keystone.backend.rollout.reverts import is_revert, replaced_search
+from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK
 from moorage.keystone.types.backend import KIND
 
 SUB = {"query_scope": "sub"}
@@ -54,6 +55,7 @@ PARTS = {
     "a first flag beside a lost option": (SUB, FLAG, SUB | FLAG),
     "a flag that replaces another": ({"user_enabled_attribute": "old"}, FLAG, None),
     "a flag that repeats the defaults": ({}, {"user_enabled_invert": "true", "user_enabled_default": "false"}, None),
+    "the default flag, stated": ({}, dict(ACCOUNT_LOCK.options), None),
     "an ignored flag": ({}, {"user_attribute_ignore": "enabled"}, None),
     "a smaller tree": (SUB, SUB | BRANCH, SUB | BRANCH),
     "a tree that the scope does not reach": ({}, BRANCH, None),

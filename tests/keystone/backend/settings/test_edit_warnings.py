@@ -192,7 +192,7 @@ WARNINGS = {
     "a lost flag without a default": (FLAG, NO_FLAG, ["was removed", "every user counts", "disabled users"]),
     "a lost flag that is the default": (dict(ACCOUNT_LOCK.options), {}, None),
     "a lost part of a flag": (FLAG | {"user_enabled_default": "false"}, FLAG, ["default, true,", "disabled users"]),
-    "a lost scope without a flag": (SUB, {}, ["default, one,"]),
+    "a lost scope without a flag": (SUB | NO_FLAG, NO_FLAG, ["default, one,"]),
     "a name in mixed case": ({}, {"user_name_attribute": "displayName"}, ["changes to displayName"]),
     "a lost list": ({"user_attribute_ignore": "x"}, {"user_attribute_ignore": ""}, ["changes to none"]),
     "an exclusion that is withdrawn": (only("(!(|(b=1)(b=2)))"), only("(!(b=1))"), None),

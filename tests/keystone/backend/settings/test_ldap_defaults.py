@@ -1,12 +1,17 @@
 """An LDAP backend is safe with only its required fields, and one line chooses the other behaviour."""
 
+from datetime import UTC, datetime
+
 import pytest
 from tests.keystone.backend.settings.test_admission import admit
 
+from moorage.core.redaction import redacted
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.rollout import identity_gate
 from moorage.keystone.backend.rollout.ldap_detection import awaits_record, detected
+from moorage.keystone.backend.rollout.reverts import options_edit
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, section_of
+from moorage.keystone.backend.settings.ldap.defaults import connection_defaults
 from moorage.keystone.backend.settings.ldap.disabled_accounts import (
     ACCOUNT_CONTROL,
     ACCOUNT_LOCK,
@@ -101,18 +106,63 @@ def test_record_follows_the_directory_and_outlasts_an_outage(stored, found, reco
     assert not awaits_record(KIND.parse(manifest(extra=EVERYONE_ENABLED) | status), probed)
 
 
+def test_backend_without_a_record_or_a_probe_has_no_flag():
+    assert detected(KIND.parse(manifest()), None) == DisabledAccounts()
+
+
 @pytest.mark.parametrize(
     ("old", "new", "omitted"),
     [
         (spec_of(), spec_of(extra=EVERYONE_ENABLED), []),
         (spec_of({"filter": "(a=1)"}), spec_of(), ["user_filter"]),
+        (spec_of(extra={"query_scope": "sub", **EVERYONE_ENABLED}), spec_of(extra=EVERYONE_ENABLED), ["query_scope"]),
+        (spec_of(extra=EVERYONE_ENABLED), spec_of(extra={"user_enabled_attribute": "active"}), []),
         (spec_of(extra=dict(ACCOUNT_LOCK.options)), spec_of(extra=EVERYONE_ENABLED), ["user_enabled_attribute"]),
     ],
 )
 def test_only_what_the_manifest_had_stated_is_a_lost_line(old, new, omitted):
-    edit = OptionsEdit(section_of(old, LOCK), section_of(new, LOCK), new, had_default_flag=not old.extra_options)
+    accepted = identity_gate.record(KIND.parse(manifest() | {"spec": old.to_wire()})).to_wire()
+    backend = KIND.parse(manifest() | {"spec": new.to_wire(), "status": {"accepted": accepted}})
+
+    edit = options_edit(backend, section_of(old, LOCK), section_of(new, LOCK), datetime.now(UTC))
 
     assert edit.omitted == edit.lost_lines == omitted
+    assert edit.must_pass == bool(set(omitted) - {"query_scope"})
+
+
+def test_served_flag_counts_as_stated_without_a_record():
+    served = section_of(spec_of(), DisabledAccounts(attribute="userAccountControl"))
+
+    edit = options_edit(KIND.parse(manifest()), served, section_of(spec_of()), datetime.now(UTC))
+
+    assert "user_enabled_mask" in edit.omitted
+
+
+def test_lost_line_of_no_effect_on_access_is_not_held():
+    edit = OptionsEdit.between(spec_of({"mailAttribute": "email", "idAttribute": "uid"}), spec_of())
+
+    assert (len(edit.omitted), edit.lost_lines) == (2, [])
+
+
+def test_default_flag_is_taken_back_only_for_a_lost_flag():
+    lost_flag = OptionsEdit.between(spec_of(extra={"user_enabled_attribute": "active"}), spec_of())
+    old = spec_of({"filter": "(a=1)"})
+    detected_since = OptionsEdit(
+        section_of(old), section_of(spec_of(), DisabledAccounts(attribute="enabled")), spec_of(), had_default_flag=True
+    )
+
+    assert enabled_options(lost_flag.restored) == {"user_enabled_attribute": "active"}
+    assert enabled_options(detected_since.restored) == ENABLED.options
+
+
+def test_lost_line_is_shown_without_the_added_lock():
+    edit = OptionsEdit(section_of(spec_of({"filter": "(a=1)"}), LOCK), section_of(spec_of(), LOCK), spec_of())
+
+    assert "(now (a=1), default (objectClass=*))" in edit.omissions(edit.omitted, "If so")
+
+
+def test_lock_is_not_taken_for_a_password():
+    assert redacted(NOT_LOCKED) == NOT_LOCKED
 
 
 @pytest.mark.parametrize(
@@ -141,6 +191,8 @@ def test_starttls_that_nobody_wrote_must_pass_its_test():
     implied, stated = spec_of(**CA), spec_of(extra={"use_tls": "true"}, **CA)
 
     assert OptionsEdit(plain, section_of(implied), implied).must_pass
+    assert 'use_tls: "false"' in OptionsEdit(plain, section_of(implied), implied).with_tls_advice("fails")
+    assert OptionsEdit(plain, section_of(stated), stated).with_tls_advice("fails") == "fails"
     assert not OptionsEdit(plain, section_of(stated), stated).must_pass
     assert not OptionsEdit(section_of(implied), section_of(implied), implied).must_pass
 
@@ -177,6 +229,11 @@ def test_settings_that_never_had_starttls_do_not_get_it_during_a_hold():
 )
 def test_connection_has_a_timeout(spec, timeouts):
     assert {name: value for name, value in section_of(spec).items() if name.endswith("timeout")} == timeouts
+
+
+@pytest.mark.parametrize(("page_size", "lifetime"), [("", None), ("0", None), ("500", "60")])
+def test_only_paged_searches_get_short_lived_connections(page_size, lifetime):
+    assert connection_defaults(page_size).get("pool_connection_lifetime") == lifetime
 
 
 def keystone(tag):

@@ -175,7 +175,7 @@ class OptionsEdit:
     def omissions(self, names: Collection[str], intent: str) -> str:
         """List omitted options with their defaults, and say what to write. `intent` starts the last sentence."""
         omitted = ", ".join(
-            f"{path_of(name)} (now {escaped(_as_stated(name, self.served[name]))}, default {self.shown(name)})"
+            f"{path_of(name)} (now {escaped(stated_filter(self.served[name]))}, default {self.shown(name)})"
             for name in names
         )
         return f"omits {omitted}. Restore the omitted lines. {intent}, set the default explicitly"
@@ -191,16 +191,12 @@ class OptionsEdit:
 
     def shown(self, name: str) -> str:
         """Return an option's new value as the user would write it. No filter is the same as one that always matches."""
-        value = _as_stated(name, self.declared.get(name) or self.after.get(name, ""))
+        value = stated_filter(self.declared.get(name) or self.after.get(name, ""))
         return escaped(value) or ("(objectClass=*)" if name.endswith("_filter") else "none")
 
     def _with_served(self, names: Collection[str]) -> dict[str, str]:
         others = {name: value for name, value in self.declared.items() if name not in names}
         return others | {name: value for name, value in self.served.items() if name in names}
-
-
-def _as_stated(option: str, value: str) -> str:
-    return stated_filter(value) if option == "user_filter" else value
 
 
 def path_of(option: str) -> str:
