@@ -5,9 +5,10 @@ Everybody who should log in keeps their ID and their roles. Real logins are the 
 
 import asyncio
 import json
+import re
 import subprocess
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 import pytest
 import requests
@@ -182,15 +183,15 @@ class Site:
             with self.cloud.editing(f"{name}.yaml") as spec:
                 spec |= merge_patch(spec, patch)
 
-    def held_fields(self):
-        """Return the held fields by resource, once each resource is either Ready or held."""
-        resources = [
-            item
+    def held_lines(self):
+        """Return the listed lines that the status of their resource tells its owner to write."""
+        messages = {
+            item["metadata"]["name"]: item["status"].get("heldChange", {}).get("message", "")
             for kind in ("keystones", "idbackend")
             for item in json.loads(self.cloud.moorage(f"get {kind} -n openstack -o json"))["items"]
-        ]
-        held = {item["metadata"]["name"]: item["status"].get("heldChange") for item in resources}
-        return {(name, field) for name, change in held.items() if change for field in change.get("fields", ())}
+        }
+        fields = {(name, path): re.findall(r"\w+", path)[-1] for name, path in KNOWN_LINES | NEW_LINES}
+        return {key for key, field in fields.items() if f"{field}: " in messages[key[0]]}
 
     def has_one_rollout(self):
         pods = json.loads(self.cloud.moorage("get pods -n openstack -o json"))["items"]
@@ -234,15 +235,12 @@ def test_everybody_keeps_their_access(tmp_path, monkeypatch, release, writes_lin
             site.write_lines(NEW_LINES)
             assert '"rule":"Upgrade"' not in cloud.moorage("lint --upgrade cloud -o json").replace(" ", "")
             cloud.apply()
-            assert site.held_fields() == set()
+            assert site.held_lines() == set()
         else:
             expected = {key for key in (*KNOWN_LINES, *NEW_LINES) if key[0] != "staff" and "idAttribute" not in key[1]}
-            poll(
-                lambda: site.held_fields() >= expected,
-                what="the defaults that are not safe to roll out are held",
-                limit=400,
-                interval=3,
-            )
+            with suppress(TimeoutError):
+                poll(lambda: site.held_lines() == expected, what="the holds are reported", limit=120, interval=3)
+            assert site.held_lines() == expected, cloud.moorage("status", status=None)
             cloud.moorage("wait KeystoneIdentityBackend staff -n openstack --timeout 5m")
             cloud.moorage("apply -f cloud")  # the stored manifests still pass
 

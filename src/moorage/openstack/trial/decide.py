@@ -187,7 +187,7 @@ class Trial:
         if omission := self.omission:
             fields = tuple(sorted({*fields, omission.field}))
             advice = (
-                f" The default is {omission.default}. To go without it, write {omission.field}: {omission.running}."
+                f" The default is {omission.default}. To keep the mode, write {omission.field}: {omission.running}."
             )
 
         message = (
