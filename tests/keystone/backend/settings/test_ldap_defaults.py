@@ -3,9 +3,9 @@
 from datetime import UTC, datetime
 
 import pytest
-from tests.keystone.backend.settings.test_admission import admit
 
 from moorage.core.redaction import redacted
+from moorage.keystone.backend.admission import ADMISSION
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.rollout import identity_gate
 from moorage.keystone.backend.rollout.ldap_detection import awaits_record, detected
@@ -21,6 +21,7 @@ from moorage.keystone.backend.settings.ldap.disabled_accounts import (
     enabled_options,
 )
 from moorage.keystone.types.backend import KIND, DisabledAccounts
+from moorage.schema.review import Review
 
 CA = {"tls": {"caBundleSecretRef": {"name": "ca"}}}
 LOCK = DisabledAccounts(permanent_lock=True)
@@ -48,7 +49,8 @@ def spec_of(*arguments, **fields):
 
 
 def refused(obj, old=None, parent=None):
-    return [error.path for error in admit(obj, old, parent=parent)[1]]
+    review = Review("UPDATE" if old else "CREATE", obj, old, (), datetime.now(UTC), parent)
+    return [error.path for error in ADMISSION.judge(review).errors]
 
 
 @pytest.mark.parametrize(
