@@ -304,7 +304,8 @@ class StateWithApache30(State30):
         self.base = cloud.origin + cloud.prefix
         self.installed = {}
 
-        (cloud.settings / "methods.conf").write_text("[auth]\nmethods = password,token,openid,mapped\n")
+        methods = "password,token,application_credential,openid,mapped"
+        (cloud.settings / "methods.conf").write_text(f"[auth]\nmethods = {methods}\n")
         (cloud.settings / "dashboard.conf").write_text(f"[federation]\ntrusted_dashboard = {DASHBOARD}\n")
         (cloud.settings / "moorage.conf").symlink_to(DIRECTORY / "keystone.conf")
         (cloud.includes / "moorage.conf").write_text(f"Include {DIRECTORY}/apache.conf\n")

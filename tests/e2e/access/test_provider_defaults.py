@@ -110,6 +110,7 @@ class Defaults:
     def test_deletion_stops_a_credential_until_the_backend_returns(self, site):
         token = site.source.log_in("operator")
         credential = site.create_credential(token)
+        assert site.authenticate("application_credential", credential).ok
 
         deleted = site.delete_backend("old")
         assert deleted.returncode == 0, output_of(deleted)
