@@ -24,7 +24,7 @@ cases:
   provider-renamed: {old: {}, new: {oidc: {identityProviderName: acme}}, held: [spec.oidc.identityProviderName]}
   provider-spelled-out: {old: {}, new: {oidc: {identityProviderName: corp}}}
   protocol-renamed: {old: {}, new: {oidc: {protocolID: mapped}}, held: [spec.oidc.protocolID]}
-  issuer: {old: {}, new: {oidc: {issuer: "https://other.example.org"}}, warnings: [spec.oidc.issuer]}
+  issuer: {old: {}, new: {oidc: {issuer: "https://other.example.org"}}, held: [spec.oidc.issuer]}
   claim:
     old: {}
     new: {mappings: [&by-sub {remote: [&sub {type: HTTP_OIDC_SUB}], local: [{user: {name: "{0}"}, group: *eng}]}]}

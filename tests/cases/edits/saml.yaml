@@ -18,4 +18,4 @@ cases:
   alias-repointed: {old: {}, new: {saml: {attributeAliases: {username: "urn:oid:1.3.6.1.1.16.4"}}}, held: [spec.mappings]}
   alias-added: {old: {}, new: {saml: {attributeAliases: {mail: "urn:oid:2.5.4.3"}}}}
   protocol-renamed: {old: {}, new: {saml: {protocolID: saml2}}, held: [spec.saml.protocolID]}
-  entity-id: {old: {}, new: {saml: {idpEntityID: "urn:other"}}, warnings: [spec.saml.idpEntityID]}
+  entity-id: {old: {}, new: {saml: {idpEntityID: "urn:other"}}, held: [spec.saml.idpEntityID]}

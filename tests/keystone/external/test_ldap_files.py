@@ -9,7 +9,7 @@ from tests.keystone.external.stub_cloud import USER
 
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
-from moorage.keystone.backend.reconcile.ldap.external import installed_file
+from moorage.keystone.backend.reconcile.ldap.external import observe_installed_file
 from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.directory import Directory
 from moorage.openstack.scripts.access_change import Access, Person, Samples
@@ -88,7 +88,7 @@ async def test_lost_line_keeps_the_file_until_its_default_is_stated(env, publish
 async def test_removal_is_not_ready_while_keystone_finds_the_leaver(env, published, monkeypatch):
     leaver = "leaver"
     before, after = Access([], {leaver: Person("1", frozenset())}), Access([], {})
-    monkeypatch.setattr(installed_file, "estimate", lambda _server, _edit: Samples(before, after, after))
+    monkeypatch.setattr(observe_installed_file, "estimate", lambda _server, _edit: Samples(before, after, after))
 
     works, list_users = env.probe, Directory.users
     env.probe = lambda target: replace(works(target), server=target)

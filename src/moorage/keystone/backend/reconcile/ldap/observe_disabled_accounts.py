@@ -10,23 +10,17 @@ import asyncio
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange, is_forced
-from moorage.core.outcome import Waiting
+from moorage.core.edits import is_forced
 from moorage.keystone.backend.clients.ldap.connection import ConnectionFailed
 from moorage.keystone.backend.clients.ldap.estimate import excluded_users
 from moorage.keystone.backend.reconcile.roles.protection import essential_users
-from moorage.keystone.backend.reconcile.rule import POLL, RuleResult
 from moorage.keystone.backend.rollout.ldap_detection import detected, recorded
 from moorage.keystone.backend.rollout.ldap_files import mounted_config
 from moorage.keystone.backend.rollout.observe_files import ldap_files
-from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, section_of
 from moorage.keystone.backend.settings.ldap import api_config
 from moorage.keystone.backend.settings.ldap.disabled_accounts import (
     EVERYONE_ENABLED,
-    LOCK_TIME,
-    as_lines,
     enabled_options,
     uses_enabled_defaults,
 )
@@ -34,6 +28,7 @@ from moorage.keystone.types.backend import DisabledAccounts
 from moorage.openstack.identity.client import IdentityError
 from moorage.runtime.context import ReconcileContext
 
+from .decide_disabled_accounts import hold_revision
 from .state import DirectoryState
 
 
@@ -45,7 +40,7 @@ async def with_disabled_accounts(ctx: ReconcileContext, state: DirectoryState) -
     if is_settled or state.terminating:
         return replace(state, disabled_accounts=found)
 
-    is_hold_forced = is_forced(backend.metadata.annotations, _revision(found), accepts_true=True)
+    is_hold_forced = is_forced(backend.metadata.annotations, hold_revision(found), accepts_true=True)
     found = found.model_copy(update={"would_exclude": None})
     if is_hold_forced or not uses_enabled_defaults(backend.spec.extra_options or {}):
         return replace(state, disabled_accounts=found)
@@ -89,31 +84,3 @@ async def _excluded_essential_users(state: DirectoryState, found: DisabledAccoun
         return await essential_users(state.identity, state.found.id, excluded)
     except (ConnectionFailed, IdentityError):
         return None
-
-
-def detection_is_recorded(state: DirectoryState) -> RuleResult:
-    """End the reconcile once a new record is known, because the settings are rendered from the status."""
-    is_new = state.disabled_accounts not in (None, recorded(state.served))
-    if is_new and uses_enabled_defaults(state.served.spec.extra_options or {}):
-        return Waiting(
-            "WaitingForProjection", "the directory's flag for disabled accounts is being recorded", after=1.0
-        )
-    return None
-
-
-def essential_accounts_stay(state: DirectoryState) -> RuleResult:
-    record = recorded(state.served)
-    if not record.would_exclude or not uses_enabled_defaults(state.served.spec.extra_options or {}):
-        return None
-
-    message = (
-        f"every user still counts as enabled, because {record.attribute or LOCK_TIME} disables a service account or"
-        f" the last administrator ({', '.join(map(repr, record.would_exclude))}). Enable or replace those accounts."
-        f" To keep every user enabled, write {as_lines(EVERYONE_ENABLED)} in spec.extraOptions"
-    )
-    change = HeldChange(causes.EXCLUDES_ACCOUNTS, _revision(record), message, ("spec.extraOptions",))
-    return causes.outcome_of(change, after=POLL)
-
-
-def _revision(record: DisabledAccounts) -> str:
-    return f"disabled-{json_digest(record.would_exclude)[:8]}"
