@@ -14,7 +14,7 @@ from tests.e2e.federation import existing, manifests
 from tests.e2e.federation.federated_keystone import ACME, CORP
 from tests.e2e.sign_on.device import PRINT_TOKEN, WITH_CLOUDS_YAML, WITH_OPENRC, run_as_user
 from tests.e2e.sign_on.site import Deployed, Existing, sign_on_site
-from tests.keystone.backend.settings.test_ambiguous_values import DROPPED, KEPT
+from tests.keystone.backend.claim_values import DROPPED, KEPT
 from tests.real.providers.oidc_provider import AUDIENCE, CLIENT, JWT_CLIENT, OTHER_CLIENT, PUBLIC_CLIENT, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 

@@ -1,7 +1,7 @@
 """An edit that loses a line is held back. One that states a value rolls out, and no removal of access waits."""
 
 import pytest
-from tests.keystone.backend.rollout.test_removals import (
+from tests.keystone.backend.rules import (
     ANYONE,
     MAIL,
     NO_LEAVER,

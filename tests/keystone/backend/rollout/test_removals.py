@@ -4,8 +4,29 @@ import random
 from dataclasses import replace
 
 import pytest
+from tests.keystone.backend.rules import (
+    ANYONE,
+    BY_MAIL,
+    CLAIMED,
+    EXT,
+    MAIL,
+    NEW,
+    NO_LEAVER,
+    OTHER,
+    STAFF,
+    SUB,
+    USER,
+    among,
+    backend,
+    held,
+    member,
+    outside,
+    project,
+    rule,
+    team,
+)
 from tests.keystone.backend.snapshots import snapshot
-from tests.keystone.external.federated import ISSUER, oidc, saml
+from tests.keystone.external.federated import ISSUER, saml
 from tests.keystone.roles import group
 
 from moorage.core.outcome import Done
@@ -17,54 +38,13 @@ from moorage.keystone.mapping.engine import login
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KIND, Status
 
-OTHER = "https://other.example.org"
-SUB = {"type": "sub"}
-MAIL = {"type": "mail"}
-USER = {"user": {"id": "{0}", "name": "{0}"}}
 WAITS = None
-
-
-def among(*values, claim="groups", **more):
-    return {"type": claim, "anyOneOf": list(values), **more}
-
-
-def outside(*values, claim="groups", **more):
-    return {"type": claim, "notAnyOf": list(values), **more}
-
-
-def rule(local, *remote):
-    return {"remote": list(remote), "local": local if isinstance(local, list) else [local]}
-
-
-def member(name):
-    return {"group": {"name": name, "domain": {"name": "acme"}}}
-
-
-def team(name, *values):
-    return rule(member(name), among(*(values or [name])))
-
-
-def project(name, role="member"):
-    return {"projects": [{"name": name, "roles": [{"name": role}]}]}
-
-
-def backend(rules, groups=None, **settings):
-    manifest = oidc(**settings)
-    manifest["spec"] |= {"mappings": rules, "groups": groups}
-    return KIND.parse(manifest)
 
 
 def served(before, after, **settings):
     return [item.to_wire() for item in with_removals(backend(before), backend(after, **settings)).spec.mappings]
 
 
-ANYONE = rule(USER, SUB)
-BY_MAIL = rule(USER, MAIL)
-STAFF = team("staff")
-EXT = team("ext")
-NEW = team("new")
-CLAIMED = {"groups": "{0}", "domain": {"name": "acme"}}
-NO_LEAVER = outside("leaver", claim="sub")
 OLD_ISSUER = among(ISSUER, claim="iss")
 NEW_ISSUER = among(OTHER, claim="iss")
 
@@ -385,10 +365,6 @@ def logins(item):
             grants = {repr(grant) for grant in (*mapped.group_names, *mapped.projects)}
             found[index] = mapped.user.get("id", claims["REMOTE_USER"]), grants
     return found
-
-
-def held(accepted, declared):
-    return declared.model_copy(update={"status": Status(accepted=record(accepted))})
 
 
 @pytest.mark.slow

@@ -1,20 +1,12 @@
 """The prediction of dropped values. tests/e2e/sign_on/test_bearer.py sends the same values through Apache."""
 
 import pytest
+from tests.keystone.backend.claim_values import DROPPED, KEPT
 from tests.keystone.external.federated import oidc, saml
 
 from moorage.keystone.backend.settings.federation.ambiguous_values import is_ambiguous
 from moorage.keystone.backend.settings.mappings.simulation import try_backend
 from moorage.keystone.types.backend import KIND
-
-DROPPED = [
-    "lunch;ops", ";", "['ops']", '["ops"]', " ['ops'] ", "(['ops'])", "[u'ops']", "['ops'] # x", "#\n['ops']",
-    "\\\n['ops']", "[0]", "[False]", "[set(), 'ops']", "[{}, 'ops']", 'JSON:{"name": "ops"}',
-]  # fmt: skip
-KEPT = [
-    "ops", "lunch,ops", "/lunch/ops", "[EU] sales", "[EU] O'Brien's", "[Team]", "[開発]", "[1] first", "#general", "[]",
-    "(old)", '[{"name": "lab", "roles": []}]', '[{"roles": [{"name": "reader"}], "name": "lab"}]',
-]  # fmt: skip
 
 
 @pytest.mark.parametrize("value", [*DROPPED, *KEPT])

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
-from tests.keystone.backend.rollout.test_removals import SUB, USER, among, backend, member, outside, project, rule
+from tests.keystone.backend.rules import SUB, USER, among, backend, member, outside, project, rule
 from tests.keystone.external.federated import oidc
 from tests.keystone.roles import group
 

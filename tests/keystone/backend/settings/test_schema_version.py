@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 import pytest
-from tests.keystone.backend.rollout.test_removals import STAFF, among, backend, project, rule
+from tests.keystone.backend.rules import STAFF, among, backend, project, rule
 from tests.keystone.backend.snapshots import backend_of
 
 from moorage.keystone.backend.admission import ADMISSION
