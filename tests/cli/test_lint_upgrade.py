@@ -11,6 +11,7 @@ SERVER = {"embedded": None, "host": "db.test", "database": "keystone", "secretRe
 PROJECTS = {"projects": [{"name": "lab", "roles": [{"name": "member"}]}]}
 RULE = {"remote": [{"type": "HTTP_OIDC_SUB"}], "local": [{"user": {"id": "{0}", "name": "{0}"}}, PROJECTS]}
 LDAP, OIDC, SAML = (f"keystone-{name}/30-backend.yaml" for name in ("ldap", "oidc", "saml"))
+ENABLED_FLAG = "spec.extraOptions[user_enabled_invert]"
 KEYSTONE = "keystone-ldap/20-keystone.yaml"
 
 
@@ -62,6 +63,13 @@ def listed(findings):
             "maxTokenAgeSeconds: 0",
             {"oidc": {"oauth2Introspection": {"maxTokenAgeSeconds": 0}}},
         ),
+        (
+            LDAP,
+            {},
+            ENABLED_FLAG,
+            'user_enabled_invert: "true", user_enabled_default: "false"',
+            {"extraOptions": {"user_enabled_invert": "true", "user_enabled_default": "false"}},
+        ),
         (SAML, {}, "spec.saml.sessionSeconds", "sessionSeconds: 86400", {"saml": {"sessionSeconds": 86400}}),
     ],
 )
@@ -78,7 +86,11 @@ def test_line_is_listed_until_it_is_written(tmp_path, file, spec, path, line, wr
 def test_refused_value_hides_no_other_line(tmp_path):
     findings = linted(tmp_path, LDAP, {"ldap": {"tls": CA, "users": {"idAttribute": None}}}, upgrade=True)
 
-    assert [finding.path for finding in findings] == ["spec.ldap.users.idAttribute", "spec.extraOptions[use_tls]"]
+    assert [finding.path for finding in findings] == [
+        "spec.ldap.users.idAttribute",
+        ENABLED_FLAG,
+        "spec.extraOptions[use_tls]",
+    ]
 
 
 def test_public_password_is_listed_without_its_value():

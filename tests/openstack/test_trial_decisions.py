@@ -65,6 +65,13 @@ STEPS = {
         "its message",
     ),
     "a new credential, while both are refused": (ended(REFUSED, REFUSED), ROTATED, ROLL_OUT, [], ""),
+    "a stricter default during an outage": (
+        ended("UNREACHABLE", "UNREACHABLE"),
+        {"was_rejected": False, "must_pass": True},
+        HOLD,
+        [],
+        "its message",
+    ),
     "the same credential, which is refused": (ended(REFUSED, REFUSED), REJECTED, HOLD, [], "its message"),
     "a new credential, while the old one works": (ended(REFUSED, "PASSED"), ROTATED, HOLD, [], "its message"),
     "a new credential during an outage": (ended("UNREACHABLE", "UNREACHABLE"), ROTATED, HOLD, [], "its message"),

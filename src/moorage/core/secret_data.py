@@ -62,5 +62,5 @@ def secret_text(secret: JsonObject | None, name: str, key: str) -> str:
     if any(ord(char) < 32 or ord(char) == 127 for char in text):
         raise SecretFault(f'Secret "{name}", key "{key}": holds a control character')
     if MARKER.fullmatch(text):  # kubectl applies it, and as a password it would be public
-        raise SecretFault(f'Secret "{name}", key "{key}": is still a placeholder; replace it with a value of your own')
+        raise SecretFault(f'Secret "{name}" still has a placeholder in "{key}"; replace it with a value of your own')
     return text

@@ -27,6 +27,7 @@ from tests.real.providers.oidc_provider import SECRET, oidc_provider
 from tests.real.providers.simplesamlphp import simplesamlphp
 
 from moorage.apiserver.patch import merge_patch
+from moorage.keystone.backend.settings.ldap.disabled_accounts import EVERYONE_ENABLED
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 
@@ -34,12 +35,14 @@ CA = {"caBundleSecretRef": {"name": "ca"}}
 MEMBER = {"role": "member", "project": {"name": PROJECT, "domainName": "Default"}}
 UID = "urn:oid:0.9.2342.19200300.100.1.1"
 
+DIRECTORIES = ("staff", "legacy")
 KNOWN_LINES = {
     ("keystone", "spec.database.tls.mode"): {"database": {"tls": {"mode": "require"}}},
     ("staff", "spec.ldap.users.idAttribute"): {"ldap": {"users": {"idAttribute": "cn"}}},
     ("staff", "spec.extraOptions[use_tls]"): {"extraOptions": {"use_tls": "false"}},
     ("legacy", "spec.ldap.users.idAttribute"): {"ldap": {"users": {"idAttribute": "cn"}}},
     ("legacy", "spec.extraOptions[use_tls]"): {"extraOptions": {"use_tls": "false"}},
+    **{(name, "spec.extraOptions[user_enabled_invert]"): {"extraOptions": EVERYONE_ENABLED} for name in DIRECTORIES},
     ("acme", "spec.mappingSchemaVersion"): {"mappingSchemaVersion": "1.0"},
     ("corp", "spec.saml.sessionSeconds"): {"saml": {"sessionSeconds": 86400}},
 }
@@ -69,9 +72,7 @@ class Site:
 
     def __init__(self, folder, stack):
         self.database = stack.enter_context(mariadb(folder / "database", Authority()))
-        self.directories = {
-            name: stack.enter_context(corp(folder / name, ca_name=name)) for name in ("staff", "legacy")
-        }
+        self.directories = {name: stack.enter_context(corp(folder / name, ca_name=name)) for name in DIRECTORIES}
         self.cloud = cloud = stack.enter_context(sign_on_cloud(folder, prepare=self._use_database))
         self.oidc = stack.enter_context(oidc_provider(folder / "oidc", cloud.authority, cloud.redirect_uri))
         self.saml = stack.enter_context(simplesamlphp(folder / "saml", cloud.authority))
@@ -237,7 +238,8 @@ def test_everybody_keeps_their_access(tmp_path, monkeypatch, release, writes_lin
             cloud.apply()
             assert site.held_lines() == set()
         else:
-            expected = {key for key in (*KNOWN_LINES, *NEW_LINES) if key[0] != "staff" and "idAttribute" not in key[1]}
+            expected = {key for key in KNOWN_LINES | NEW_LINES if key[0] not in DIRECTORIES}
+            expected.add(("legacy", "spec.extraOptions[use_tls]"))
             with suppress(TimeoutError):
                 poll(lambda: site.held_lines() == expected, what="the holds are reported", limit=120, interval=3)
             assert site.held_lines() == expected, cloud.moorage("status", status=None)

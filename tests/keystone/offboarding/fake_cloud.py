@@ -97,7 +97,7 @@ class FakeCloud(FakeKeystone):
             status, page = super()._read(path, query)
             return status, page | {"users": page["users"] + self.records}
         if parts[-1] == "OS-EC2":
-            return super()._read("/credentials", {"user_id": parts[1]})
+            return super()._read("/credentials", {"user_id": parts[1], "type": "ec2"})
         if parts[-1] == "service-grants":
             return 200, {"service_grants": super()._read(path, query)[1]["service-grants"], "links": {"next": None}}
         if path == "/role_assignments":

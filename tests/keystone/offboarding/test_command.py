@@ -195,6 +195,7 @@ def test_disabled_directory_user_leaves_nothing_to_inherit(fake, offboard):
     ann = fake.add_user("ann", "directory", enabled=False)
     fake.add_access(ann)
     fake.add_grant(ann, "client", "heat")
+    fake.add("credentials", "second-factor", type="totp", user_id=ann, blob="GEZDGNBV")
 
     result = offboard("ann", "--yes")
 

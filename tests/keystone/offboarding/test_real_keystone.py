@@ -198,6 +198,7 @@ def test_federated_name_is_found_once_and_refused_if_shared(site):
 def test_next_owner_of_a_disabled_users_name_inherits_nothing(site):
     user = site.directory_user()
     logins = Logins(user)
+    site.cloud.call("POST", "/credentials", {"credential": {"type": "totp", "blob": "GEZDGNBV", "user_id": user.id}})
     site.disable_in_directory(user)
     assert "application credential" in logins.working()  # Keystone has cached the user
 
@@ -210,6 +211,7 @@ def test_next_owner_of_a_disabled_users_name_inherits_nothing(site):
     site.cloud.server.reload()  # empties the cache
 
     assert logins.working() <= {"token"}
+    assert site.cloud.call("GET", f"/credentials?user_id={user.id}")["credentials"] == []
     assert site.cloud.call("GET", f"/role_assignments?user.id={user.id}")["role_assignments"] == []
 
 

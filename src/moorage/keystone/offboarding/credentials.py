@@ -1,4 +1,4 @@
-"""List a user's application credentials, EC2 credentials, trusts and OAuth1 access tokens."""
+"""List a user's credentials of every type, trusts and OAuth1 access tokens."""
 
 from __future__ import annotations
 
@@ -25,6 +25,7 @@ def read_credentials(reader: Reader, account: Account, project_api: Api) -> list
         *_application_credentials(reader, account),
         *(_ec2(reader, Kind.EC2_CREDENTIAL, item) for item in _list_ec2(reader, account)),
         *_ec2_through_trusts(reader, account, received),
+        *_stored_credentials(reader, account),
         *_oauth1_tokens(reader, account, project_api),
         *_trusts(reader, account, Kind.TRUST),
         *received,
@@ -83,6 +84,20 @@ def _ec2_through_trusts(reader: Reader, account: Account, received: list[Access]
             yield from (
                 _ec2(reader, Kind.TRUST_EC2_CREDENTIAL, item) for item in owned if item.get("trust_id") in trustors
             )
+
+
+def _stored_credentials(reader: Reader, account: Account) -> Iterator[Access]:
+    """Yield a directory user's other credentials. With a TOTP secret, they could log in as the name's next owner."""
+    if account.source not in (Source.DIRECTORY, Source.MISSING):
+        return
+
+    what = f"stored credentials of {account.label}"
+    reader.expect_system_scope(what)
+    for item in reader.items(what, "/credentials", {"user_id": account.id}):
+        if item["type"] != "ec2":
+            description = f"{item['id']} of type {item['type']}"
+            path = f"/credentials/{quoted(item['id'])}"
+            yield Access(Kind.STORED_CREDENTIAL, item["id"], description, {"type": item["type"]}, path=path)
 
 
 def _oauth1_tokens(reader: Reader, account: Account, project_api: Api) -> Iterator[Access]:

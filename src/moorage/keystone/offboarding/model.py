@@ -28,6 +28,8 @@ class Kind(StrEnum):
     EC2_CREDENTIAL = "ec2-credential"
     TRUST_EC2_CREDENTIAL = "trust-ec2-credential"
     """Created by the user while impersonating a trustor, who therefore owns it."""
+    STORED_CREDENTIAL = "stored-credential"
+    """Any other entry of `/credentials`, such as a TOTP secret."""
     OAUTH1 = "oauth1-token"
     TRUST = "trust"
     RECEIVED_TRUST = "received-trust"

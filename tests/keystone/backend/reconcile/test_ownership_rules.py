@@ -49,7 +49,8 @@ def state(
 
     reasons = {grant_of(READY, entry): f"{entry} stays" for entry in protected}
     comparison = Comparison(found, reasons, gap, "", unresolved, is_provisional) if is_compared else None
-    roles = Roles(comparison=comparison, revoked=frozenset(grant_of(READY, entry) for entry in revoked))
+    gone = frozenset(grant_of(READY, entry) for entry in revoked)
+    roles = Roles(comparison=comparison, revoked=gone, protected={} if is_compared else reasons)
     backends = {"declared": backend(declared, status, metadata), "served": backend(served, status, metadata)}
     return replace(READY, **backends, roles=roles, **more)
 
@@ -103,6 +104,7 @@ CASES = {
         None,
     ),
     "off": (state(**OFF, recorded=[OWN]), False, [OWN], None),
+    "off, with a protected role": (state(**OFF, recorded=[OWN], protected=[OWN]), False, [], "RoleProtected"),
     "off, with a role that existed before": (state(**OFF, recorded=[PREEXISTING]), False, [], "RoleRetained"),
     "turned off during a hold": (state(BY_HAND, owns=True, declared="Assigned"), False, [], None),
     "a lost line": (state(BY_HAND, owns=True, declared=None), True, [BY_HAND], None),

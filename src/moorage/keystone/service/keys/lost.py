@@ -23,7 +23,10 @@ def credential_keys(state: KeystoneState) -> HeldChange | None:
     if state.child(SECRET, secret) is not None or not state.was_deployed:
         return None
 
-    harm = "they cannot read stored credentials, such as EC2 and TOTP secrets"
+    harm = (
+        "they cannot read stored credentials, such as EC2 and TOTP secrets, which you would then have to delete from"
+        " the database. Until the Secret exists, no new pod can start, so do not restart Keystone"
+    )
     return _hold(state, CREDENTIAL_KEYS_LOST, secret, harm)
 
 
@@ -42,7 +45,11 @@ def _hold(state: KeystoneState, cause: str, secret: str, harm: str) -> HeldChang
     if is_forced(state.keystone.metadata.annotations, revision):
         return None
 
-    message = f'Secret "{secret}" is missing. Restore it from a backup. New keys are held back, because {harm}'
+    restore = f"moorage secret create {secret} -n {state.key.namespace} --from-file FOLDER"
+    message = (
+        f'Secret "{secret}" is missing. Restore it from a backup with `{restore}`. The change to new keys is held back,'
+        f" because {harm}"
+    )
     return HeldChange(cause, revision, message)
 
 

@@ -6,8 +6,8 @@ errors:
 - 'spec.ldap.users.objectClass: Invalid value: "a b": is not an attribute or object class name, such as uid or inetOrgPerson'
 - 'spec.ldap.users.nameAttribute: Invalid value: "uid)(objectClass=*": is not an attribute or object class name, such as uid or inetOrgPerson'
 - 'spec.ldap.groups.memberAttribute: Invalid value: "member;range=0-1": is not an attribute or object class name, such as uid or inetOrgPerson'
-- 'spec.ldap.users.idAttribute: Required value: by default, users with the same cn share one ID. Write a unique attribute, usually that of nameAttribute.
-  If Keystone already knows these users, keep their IDs with idAttribute: cn'
+- 'spec.ldap.users.idAttribute: Required value: by default, users with the same cn share one ID. If Keystone already knows these users, keep their IDs with
+  idAttribute: cn. Otherwise write a unique attribute, usually that of nameAttribute'
 - 'spec.extraOptions[user_enabled_attribute]: Invalid value: "user Account": is not an attribute or object class name, such as uid or inetOrgPerson'
 warnings:
 - 'spec.extraOptions[debug_level]: ''4095'' writes LDAP traffic, including passwords, to Keystone''s log: remove it after debugging'
