@@ -13,7 +13,6 @@ from aiohttp import web
 from tests.fakes.keystone.federation import absent, error
 from tests.fakes.keystone.strict import StubKeystone
 
-from moorage.keystone.backend.settings.federation.sidecar import LUA_CHECK_PATH, NO_LUA
 from moorage.openstack.identity.directory import Directory
 
 BIND_PASSWORD = "bind-password"
@@ -60,7 +59,7 @@ class StubCloud(StubKeystone):
         replaced = {("GET", "/v3/groups"), ("GET", "/v3/users")}
         return [
             web.get("/redirect_uri", self._websso),
-            web.get(LUA_CHECK_PATH, self._lua_check),
+            web.get("/v3/auth/OS-FEDERATION/moorage-lua", self._lua_check),
             web.put(grant, self._put_directory_grant),
             web.delete(grant, self._delete_directory_grant),
             *(route for route in super().routes() if (route.method, route.path) not in replaced),
@@ -91,7 +90,7 @@ class StubCloud(StubKeystone):
         return await super()._login(request)
 
     async def _lua_check(self, _request):
-        return error(404, "not found") if self.has_lua else web.Response(status=403, text=NO_LUA)
+        return error(404, "not found") if self.has_lua else web.Response(status=403, text="moorage-needs-mod-lua")
 
     async def _websso(self, request):
         if self.via_redirect_uri and request.path != "/redirect_uri":

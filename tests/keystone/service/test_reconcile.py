@@ -10,13 +10,14 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from tests.crashpoints import Fence, every_crash_point
+from tests.crashpoints import Fence, cached_context, every_crash_point
 from tests.keystone.service import given
 from tests.keystone.service.harness import KeystoneHarness, api_server, harness_factory, keystone_harness
 
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import JsonObject, Key
 from moorage.core.unfilled import placeholder
+from moorage.keystone.service.controller import build_controller
 from moorage.keystone.service.keys import repository
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -25,6 +26,7 @@ from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import EVENTS, NAMESPACES
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, OWNED, POD, SECRET, SERVICE
+from moorage.runtime.reconciler import Reconciler
 
 pytestmark = pytest.mark.slow
 
@@ -457,7 +459,12 @@ async def _rotating(client: Client) -> AsyncIterator[KeystoneHarness]:
 async def test_nothing_is_created_in_a_terminating_namespace(client: Client) -> None:
     async with keystone_harness(client, next(_NAMES), finalizers=["acme.test/hold"]) as env:
         await client.delete(NAMESPACES, Key("", env.namespace))
-        await env.drive()
+
+        # Reconcile only once, because each reconcile repeats the refused write until the namespace is emptied.
+        controller = build_controller()
+        async with cached_context(client, [controller]) as ctx:
+            await Reconciler(controller, ctx, lambda _ref, _event: None)(env.key)
+
         for rt in OWNED:
             manifest = [i["metadata"]["name"] for i in (await client.list(rt, env.namespace)).items]
             assert not [

@@ -159,7 +159,7 @@ spec:
         emptyDir: {}
       - name: domains
         secret:
-          secretName: keystone-domains-e7c1fa51
+          secretName: keystone-domains-55c74bf8
           defaultMode: 256
       - name: federation-mellon
         secret:
@@ -537,7 +537,7 @@ spec:
         emptyDir: {}
       - name: domains
         secret:
-          secretName: keystone-domains-e7c1fa51
+          secretName: keystone-domains-55c74bf8
           defaultMode: 256
       - name: federation-mellon
         secret:
@@ -904,7 +904,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-domains-e7c1fa51
+  name: keystone-domains-55c74bf8
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone

@@ -171,7 +171,7 @@ spec:
         emptyDir: {}
       - name: domains
         secret:
-          secretName: keystone-domains-3c8e477e
+          secretName: keystone-domains-90002deb
           defaultMode: 256
       - name: state
         persistentVolumeClaim:
@@ -368,7 +368,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-domains-3c8e477e
+  name: keystone-domains-90002deb
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone

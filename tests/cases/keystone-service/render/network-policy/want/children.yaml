@@ -130,7 +130,7 @@ spec:
         emptyDir: {}
       - name: domains
         secret:
-          secretName: keystone-domains-cc23415e
+          secretName: keystone-domains-2dc3a9d7
           defaultMode: 256
       - name: cache-pause
         configMap:
@@ -375,7 +375,7 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: keystone-domains-cc23415e
+  name: keystone-domains-2dc3a9d7
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
