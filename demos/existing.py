@@ -89,7 +89,8 @@ class Demo(CloudCommands):
     def make_mistakes(self) -> None:
         log("Plan an edit that forgets the user filter")
         self.edit_users(filter=None)
-        expect("[WIDENS ACCESS]" in self.show(f"plan {OPTIONS}", status=4), "the plan warns of it")
+        plan = self.show(f"plan {OPTIONS}", status=1)
+        expect("[WIDENS ACCESS]" in plan and "ChangeHeldBack" in plan, "it would widen access, so it is held back")
 
         log("Apply a filter that matches nobody")
         file = self.folder / "files/domains/keystone.corp.conf"

@@ -78,7 +78,7 @@ def awkward_texts(count, seed):
 
 
 def directory(number, text):
-    backend, bind = ldap(password=text, domain={"name": f"d{number}"}, extraOptions={"group_desc_attribute": text})
+    backend, bind = ldap(password=text, domain={"name": f"d{number}"}, extraOptions={"user_enabled_default": text})
     backend["metadata"]["name"] = bind["metadata"]["name"] = f"d{number}"
     backend["spec"]["ldap"]["bindCredentialsSecretRef"]["name"] = f"d{number}"
     return [backend, bind]
@@ -162,7 +162,7 @@ def test_directories_get_their_values(host, texts):
     files = [host / f"keystone/domains/keystone.d{number}.conf" for number in range(len(texts))]
 
     assert [option(file, "ldap", "password") for file in files] == texts
-    assert [option(file, "ldap", "group_desc_attribute") for file in files] == texts
+    assert [option(file, "ldap", "user_enabled_default") for file in files] == texts
     assert option(host / "keystone/domains/keystone.own.conf", "ldap", "suffix") == "dc=own"
 
 

@@ -25,9 +25,10 @@ ON_PURPOSE = (
     "a placeholder is {<digits>}", "must have an id or a name", "groups needs the id or the name", "regex needs anyOneOf or notAnyOf",
     "is not a regular expression", "exactly one of id, or name with domain", "control character", "should be at least 1 chars long",
     "must have at least 1 items", "should have at least 1 items", "must match ^[A-Za-z0-9_-]+$",
-    "must be of type string", "must start with HTTP_",
+    "must be of type string", "must start with HTTP_", "the project would take the domain", "list the allowed values",
+    "that lists the users",
 )  # fmt: skip
-"""Reasons to refuse rules that Keystone would store, because they could never work or would mislead."""
+"""Reasons to refuse rules that Keystone would store, because they could never work, would mislead or admit anyone."""
 relaxed = settings(max_examples=100, deadline=None, suppress_health_check=list(HealthCheck))
 
 JUNK = (None, True, 3, "x", [], {}, [{}], {"x": "y"}, [3], {"name": "g"}, {"id": "i", "name": "n"}, ["a"])

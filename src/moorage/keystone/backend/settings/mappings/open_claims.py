@@ -35,7 +35,8 @@ def _finding(rule_path: str, choice: Choice) -> Finding:
     claim = choice.sources[0]["type"]
 
     if choice.kind is Kind.USER:
-        fix = f"add a further entry to the rule's remote that lists the users, as in {{type: {claim}, anyOneOf: [alice, bob]}}"
+        entry = f"{{type: {claim}, anyOneOf: [alice, bob]}}"
+        fix = f"add a further entry to the rule's remote that lists the users, as in {entry}"
     elif all("whitelist" in source for source in choice.sources):
         return f"{path}: {choice.risk()}, because the whitelist of {claim} keeps any value"
     else:
