@@ -112,7 +112,8 @@ moorage/openstack/trial/run.py:
 moorage/keystone/backend/reconcile/roles/ownership.py:
   tests: [tests/keystone/backend/reconcile/test_ownership_rules.py]
 moorage/keystone/backend/reconcile/roles/protection.py:
-  tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py]
+  tests: [tests/keystone/backend/reconcile/test_protected_roles.py, tests/keystone/test_successors.py,
+    tests/keystone/backend/reconcile/test_essential_users.py]
 moorage/keystone/backend/reconcile/roles/typos.py:
   tests: [tests/keystone/backend/reconcile/test_directory_roles.py]
   functions: [_closest]
