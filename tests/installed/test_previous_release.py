@@ -190,6 +190,8 @@ def offline_commands(release):
 
 
 def test_offline_commands(shells, release):
+    shells[1].replacements = {"moorage export": "moorage export --new-cloud"}  # an upgrade step of the changelog
+
     def journey(shell):
         for command in offline_commands(release):
             shell.record(f"{command} -o json")
