@@ -50,6 +50,13 @@ def test_default_decides_who_is_enabled_without_an_attribute(mask, default, expe
     assert enables_everyone(options) is expected
 
 
+@pytest.mark.parametrize(("default", "expected"), [("false", True), ("true", False)])
+def test_inversion_also_inverts_the_default(default, expected):
+    options = effective_options({"ldap": {"user_enabled_invert": "true", "user_enabled_default": default}})
+
+    assert enables_everyone(options) is expected
+
+
 def rule(*local, claim="OIDC-sub", user=None, **condition):
     remote = [{"type": claim}, *([{"type": "OIDC-groups", **condition}] if condition else [])]
     return {"remote": remote, "local": [{"user": {"name": "{0}"} | (user or {})}, *local]}
