@@ -11,6 +11,8 @@ import socket
 from collections.abc import Iterator
 from pathlib import Path
 
+from moorage.core.addresses import port_refusal
+
 _BLOCK = 500
 _BLOCK_STARTS = range(16000, 25000, _BLOCK)
 """Below the ephemeral range, where any outgoing connection could take a port before its server starts."""
@@ -20,13 +22,14 @@ _BLOCK_STARTS = range(16000, 25000, _BLOCK)
 def _own_ports() -> Iterator[int]:
     """Reserve a block of ports, so that two processes never choose the same one before either has bound it.
 
-    The reservation is an abstract Unix socket, which the kernel releases when the process exits.
+    The reservation is an abstract Unix socket, which the kernel releases when the process exits. The block
+    leaves out the ports to which the operator refuses to connect.
     """
     for start in random.SystemRandom().sample(_BLOCK_STARTS, len(_BLOCK_STARTS)):
         with socket.socket(socket.AF_UNIX) as reservation, contextlib.suppress(OSError):
             reservation.bind(f"\0moorage-ports-{start}")
             reservation.detach()
-            return itertools.cycle(range(start, start + _BLOCK))
+            return itertools.cycle(port for port in range(start, start + _BLOCK) if not port_refusal(port))
     raise OSError(f"{len(_BLOCK_STARTS)} demos or test processes are running already; stop one")
 
 
