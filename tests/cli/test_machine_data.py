@@ -69,13 +69,16 @@ def test_down_and_backup_follow_the_kubeconfig(run, stopped):
     assert run("backup", "all.tar.gz").stdout == f"backed up {stopped} to all.tar.gz\n"
 
 
-def test_an_existing_default_directory_wins_with_a_warning(run, stopped, default):
-    default.mkdir(parents=True)
+@pytest.mark.parametrize("command", ["down", "backup all.tar.gz"])
+def test_a_command_that_could_mean_two_machines_is_refused(run, stopped, default, tmp_path, command):
+    shutil.copytree(stopped, default)
 
-    done = run("down")
+    done = run(*command.split())
 
-    assert done.stdout == f"nothing is running on {default}\n"
+    assert (done.returncode, done.stdout) == (2, "")
     assert f"--data '{stopped}'" in done.stderr
+    assert f"--data {default}" in done.stderr
+    assert not (tmp_path / "all.tar.gz").exists()
 
 
 def test_up_and_restore_never_follow_the_kubeconfig(run, stopped, default):

@@ -19,7 +19,7 @@ def command(archive: Path, data: str) -> None:
     The archive has every object, key and volume, and is not encrypted. `moorage up` may keep running if the volumes
     contain only SQLite databases. Otherwise the command refuses until the machine is stopped.
 
-    Without --data, it uses the machine of the current kubeconfig, unless the default directory exists.
+    Without --data, it uses the machine of the current kubeconfig. It refuses if the default directory holds another.
 
     Example:  moorage backup moorage.tar.gz --data /var/lib/moorage
     """

@@ -16,7 +16,7 @@ def command(data: str, timeout: str) -> None:
 
     Returns once the pods have stopped. Succeeds if nothing is running.
 
-    Without --data, it uses the machine of the current kubeconfig, unless the default directory exists.
+    Without --data, it uses the machine of the current kubeconfig. It refuses if the default directory holds another.
 
     Example:  moorage down --data /var/lib/moorage
     """
