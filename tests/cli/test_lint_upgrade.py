@@ -98,3 +98,12 @@ def test_public_password_is_listed_without_its_value():
 
     assert [(finding.name, finding.path) for finding in findings] == [("keystone-admin", "stringData[password]")]
     assert "change-me" not in findings[0].message
+
+
+@pytest.mark.parametrize(("keys", "paths"), [({}, ["stringData[namespaces]"]), ({"namespaces": "openstack"}, [])])
+def test_target_cluster_without_namespaces_is_listed(tmp_path, keys, paths):
+    metadata = {"name": "edge", "labels": {"sigs.k8s.io/multicluster-runtime-kubeconfig": "true"}}
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"kubeconfig": "", **keys}}
+    (tmp_path / "edge.yaml").write_text(yaml.safe_dump(secret))
+
+    assert list(listed(lint_files([str(tmp_path)], (), upgrade=True).findings)) == paths

@@ -65,8 +65,9 @@ def secret(name, namespace=NAMESPACE, **data):
     return {"metadata": {"name": name, "namespace": namespace}, "data": encoded}
 
 
-async def register(client, name="edge", **data):
+async def register(client, name="edge", namespaces=NAMESPACE, **data):
     await ensure_namespace(client, CLUSTERS_NAMESPACE)
+    data |= {"namespaces": namespaces} if namespaces else {}
     registration = secret(name, CLUSTERS_NAMESPACE, **data)
     registration["metadata"]["labels"] = {LABEL: "true"}
     await client.apply(SECRETS, registration)

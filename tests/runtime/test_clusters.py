@@ -29,7 +29,9 @@ def resolve(label="true", **data):
     return connection_of(KEY, kubeconfig_for("team", KEY, registration))
 
 
-@pytest.mark.parametrize("allowlist", [{}, {"namespaces": "team"}, {"namespaces": "other, team\n"}])
+@pytest.mark.parametrize(
+    "allowlist", [{}, {"namespaces": "team"}, {"namespaces": "*\n"}, {"namespaces": "other, team\n"}]
+)
 def test_a_registration_is_accepted(allowlist):
     assert resolve(kubeconfig=GOOD, **allowlist).server == SERVER
 

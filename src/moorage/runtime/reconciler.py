@@ -227,7 +227,7 @@ class Reconciler:
             await self._without_finalizer(obj)  # a previous operator's
             return Done()
 
-        ctx = self.clusters.resolve(rt, key, cluster)
+        ctx = self.clusters.resolve(rt, key, cluster, is_placed=placement.is_placed(obj, self.ctx.cache))
         if isinstance(ctx, Unavailable):
             return await self._without_target(obj, placement, cluster, ctx.problem)
         self._unavailable_since.pop(key, None)

@@ -11,6 +11,7 @@ from moorage.core.secret_data import as_stored, secret_data
 from moorage.keystone import changed_defaults as keystone
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.openstack.types import Database
+from moorage.runtime.clusters.registration import lacks_namespaces
 
 _PUBLIC_PASSWORD: Final = b"change-me-"  # the start of every password that the examples used to have
 
@@ -19,6 +20,7 @@ def upgrade_warnings(obj: JsonObject) -> Iterator[tuple[str, str]]:
     """Yield the path and message of each warning about an admitted resource or a Secret."""
     if obj["kind"] == "Secret":
         yield from _public_passwords(obj)
+        yield from _open_registration(obj)
     else:
         yield from ((changed.path, str(changed)) for changed in _changed_defaults(obj))
 
@@ -42,3 +44,10 @@ def _public_passwords(secret: JsonObject) -> Iterator[tuple[str, str]]:
         if value.startswith(_PUBLIC_PASSWORD):
             path = f"{'stringData' if key in (secret.get('stringData') or {}) else 'data'}[{key}]"
             yield path, f"{path}: is a public value from an example. Replace it with one of your own"
+
+
+def _open_registration(secret: JsonObject) -> Iterator[tuple[str, str]]:
+    if lacks_namespaces(as_stored(secret)):
+        effect = "without this key, no new resource is placed on the target cluster"
+        changed = ChangedDefault("stringData[namespaces]", effect, 'namespaces: "*"')
+        yield changed.path, str(changed)

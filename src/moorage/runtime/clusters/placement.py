@@ -49,12 +49,24 @@ class Placement:
 
     def cluster(self, obj: JsonObject, caches: Caches) -> str:
         """Return the target cluster's name, or "" for the management cluster and for a missing parent."""
-        if self.parent is not None:
-            if text_at(obj, "spec", self.parent.reference, "kind") not in ("", self.parent.resource.kind):
-                return ""
-            key = Key(obj["metadata"].get("namespace", ""), _referenced(obj, self.parent.reference))
-            obj = caches.get(self.parent.resource, key) or {}
-        return _referenced(obj, "targetClusterRef")
+        return _referenced(self._owner(obj, caches), "targetClusterRef")
+
+    def is_placed(self, obj: JsonObject, caches: Caches) -> bool:
+        """Whether the children's owner has been reconciled on its target.
+
+        Only the status proves that, because a resource's author can write its finalizer too.
+        """
+        stored = conditions.from_wire(status_of(self._owner(obj, caches)).get("conditions"))
+        return any(item.type != "Ready" and item.reason != UNAVAILABLE for item in stored)
+
+    def _owner(self, obj: JsonObject, caches: Caches) -> JsonObject:
+        if self.parent is None:
+            return obj
+        if text_at(obj, "spec", self.parent.reference, "kind") not in ("", self.parent.resource.kind):
+            return {}
+
+        key = Key(obj["metadata"].get("namespace", ""), _referenced(obj, self.parent.reference))
+        return caches.get(self.parent.resource, key) or {}
 
     def is_forced(self, obj: JsonObject) -> bool:
         return is_terminating(obj) and annotations_of(obj).get(self.force_release) == "true"

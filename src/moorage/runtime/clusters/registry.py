@@ -23,7 +23,7 @@ from moorage.supervision import supervise
 
 from .link import RETRY, Link, Management
 from .placement import REMOTE_CHILDREN, Unavailable
-from .registration import LABEL, connection_of, kubeconfig_for
+from .registration import LABEL, connection_of, kubeconfig_for, lacks_namespaces
 
 _User = tuple[ResourceType, Key]
 
@@ -35,6 +35,8 @@ class _Target:
     users: set[_User] = field(default_factory=set)
     kubeconfig: bytes = field(default=b"", repr=False)
     refusal: Unavailable = field(default_factory=Unavailable)
+    is_closed: bool = False
+    """Whether only the resources that run there already may use it."""
     link: Link | None = None
     task: asyncio.Task[None] | None = None
 
@@ -63,7 +65,7 @@ class Clusters:
         self._tasks: set[asyncio.Task[None]] = set()
         self._closed_owners: dict[_User, str] = {}
 
-    def resolve(self, rt: ResourceType, key: Key, cluster: str) -> ReconcileContext | Unavailable:
+    def resolve(self, rt: ResourceType, key: Key, cluster: str, *, is_placed: bool) -> ReconcileContext | Unavailable:
         """Return the context for a resource's target without waiting. The resource is enqueued when that changes."""
         place = (cluster, key.namespace)
         if self._used.get((rt, key)) != place:
@@ -74,6 +76,11 @@ class Clusters:
         target = self._targets[place]
         state = target.refusal if target.link is None else target.link.state
         self._up.labels(*place).set(isinstance(state, ReconcileContext))
+
+        if target.link is not None and target.is_closed and not is_placed:
+            registration = Key(self._namespace, cluster)
+            fix = f"Ask an administrator to add it, with the value {key.namespace}"
+            return Unavailable(str(InputError(f"Secret {registration}", "key namespaces is missing", fix)))
         return state
 
     def release(self, rt: ResourceType, key: Key) -> None:
@@ -125,8 +132,11 @@ class Clusters:
             return
 
         key = Key(self._namespace, cluster)
+        registration = self._registrations.get(key)
+        target.is_closed = registration is None or lacks_namespaces(registration)
+
         try:
-            kubeconfig = kubeconfig_for(namespace, key, self._registrations.get(key))
+            kubeconfig = kubeconfig_for(namespace, key, registration)
             if target.link is not None and kubeconfig == target.kubeconfig:
                 return
             connection = connection_of(key, kubeconfig)
