@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -20,6 +20,7 @@ from moorage.keystone.service import KIND, checks
 from moorage.keystone.service.probed_settings import url_probe
 from moorage.kube.resources import DEPLOYMENTS, JOBS
 from moorage.openstack.identity.client import Tokens
+from moorage.openstack.identity.tokens import RECHECK
 from moorage.openstack.public_endpoint import public_endpoint_probe
 
 pytestmark = pytest.mark.slow
@@ -263,3 +264,25 @@ async def test_external_keystone_fails_only_after_it_was_reached(tmp_path):
 
         env.cloud.password = "changed"
         assert await verdict(env) == ("Failing", "AuthenticationFailed")
+
+
+@pytest.mark.parametrize(("is_external", "reason"), [(False, "AdminLoginRefused"), (True, "AuthenticationFailed")])
+async def test_locked_administrator_fails_while_the_token_is_valid(tmp_path, proxy, monkeypatch, is_external, reason):
+    ahead = timedelta()
+    tokens = Tokens(lambda: datetime.now(UTC) + ahead)
+    monkeypatch.setattr("moorage.keystone.service.observe.Tokens", lambda _now: tokens)
+    monkeypatch.setattr("moorage.keystone.backend.clients.keystone.external.tokens_of", lambda _ctx: tokens)
+    monkeypatch.setattr(checks, "_progress", lambda _deployment: {"lastUpdateTime": "2020-01-01T00:00:00Z"})
+
+    async with open_cloud(tmp_path, is_external=is_external) as env:
+        if not is_external:
+            await publish(env, f"{proxy.url}/old/v3")
+        assert await verdict(env) == ("Working", "ChecksPass")
+
+        env.cloud.fail("POST /v3/auth/tokens", 401, times=-1)
+        ahead += RECHECK
+        assert await verdict(env) == ("Failing", reason)
+
+        env.cloud.failures.clear()
+        ahead += RECHECK
+        assert (await verdict(env))[0] == "Working"

@@ -197,6 +197,10 @@ class Caller:
         """Log in, unless that has succeeded since this time. If it fails, other requests keep using the old token."""
         await self._tokens.get(self._login, self._log_in, since)
 
+    async def recheck_login(self) -> None:
+        """After a successful request, raise Unauthorized if the account has been locked or its password has expired."""
+        await self._tokens.recheck(self._login, self._log_in)
+
     async def _token(self) -> Token:
         return await self._tokens.get(self._login, self._log_in)
 

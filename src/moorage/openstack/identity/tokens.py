@@ -20,6 +20,8 @@ MARGIN: Final = timedelta(seconds=60)
 """A token this close to expiry is not used."""
 REFUSAL: Final = timedelta(seconds=30)
 """Delay before a rejected login is retried."""
+RECHECK: Final = timedelta(minutes=10)
+"""How often a health check logs in again. Each login resets the account's count of failures, so this is not short."""
 _EARLIEST: Final = datetime.min.replace(tzinfo=UTC)
 
 
@@ -63,6 +65,9 @@ class _Slot:
     token: Token | None = None
     fetched_at: datetime = _EARLIEST
     refused: tuple[datetime, Unauthorized] | None = None
+    checked_at: datetime = _EARLIEST
+    lockout: Unauthorized | None = None
+    """The refusal of a login while the token was still accepted."""
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
@@ -97,10 +102,32 @@ class Tokens:
                 slot.refused = (self._now() + self._refusal, error)
                 raise
 
-            slot.refused = None
-            slot.fetched_at = self._now()
+            slot.refused = slot.lockout = None
+            slot.fetched_at = slot.checked_at = self._now()
             self._forget_others(login)
             return slot.token
+
+    async def recheck(self, login: Login, fetch: Callable[[], Awaitable[Token]]) -> None:
+        """Raise Unauthorized if the account no longer logs in. Call this only after Keystone has accepted the token.
+
+        Keystone shows a lock in no other way. A new password would have revoked the token, so this attempt cannot
+        cause a lock, and may be repeated. Other requests keep using the token meanwhile.
+        """
+        slot = self._slots.setdefault(login, _Slot())
+
+        async with slot.lock:
+            if slot.token is not None and self._now() >= slot.checked_at + RECHECK:
+                try:
+                    slot.token = await fetch()
+                except Unauthorized as error:
+                    slot.lockout = error
+                else:
+                    slot.lockout = None
+                    slot.fetched_at = self._now()
+                slot.checked_at = self._now()
+
+        if slot.lockout is not None:
+            raise slot.lockout.with_traceback(None)
 
     def is_rejected(self, login: Login) -> bool:
         """Whether Keystone rejected the latest attempt at this login."""
@@ -120,8 +147,12 @@ class Tokens:
     def drop(self, login: Login, token: Token) -> None:
         """Forget a rejected token, unless it was already replaced."""
         slot = self._slots.get(login)
-        if slot is not None and slot.token is token:
-            slot.token = None
+        if slot is None or slot.token is not token:
+            return
+
+        slot.token = None
+        if slot.lockout is not None:  # the password had changed after all, and a cache had hidden the revocation
+            slot.refused = (self._now() + self._refusal, slot.lockout)
 
     def _forget_others(self, login: Login) -> None:
         """Drop the tokens of replaced passwords."""
