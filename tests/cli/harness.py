@@ -7,7 +7,9 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -15,13 +17,16 @@ import click
 from tests.cli.conftest import EXAMPLE
 from tests.real.embedded import Embedded
 
+from moorage.app.wait.watch import objects
 from moorage.cli import build
-from moorage.core.meta import JsonObject, Key, owner_reference, ref_of
+from moorage.core.meta import JsonObject, Key, key_of, owner_reference, ref_of
+from moorage.core.reconcile_request import acknowledgement, is_unacknowledged
 from moorage.keystone import KINDS
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.runtime.manifests import files as manifest_files
+from moorage.runtime.tasks import background
 
 BACKEND = Key("openstack", "planetexpress")
 BACKENDS = KINDS[1].resource
@@ -96,6 +101,30 @@ def call(server, work):
             return await work(client)
 
     return asyncio.run(session())
+
+
+@contextmanager
+def acknowledging(server, resource, **status):
+    """Stand in for the operator: answer each request for a fresh status, and set these fields with it."""
+    done = threading.Event()
+
+    async def answer(client):
+        async for obj, exists in objects(client, resource, ""):
+            if exists and is_unacknowledged(obj):
+                patch = {"status": status | acknowledgement(obj)}
+                await client.patch(resource, key_of(obj), patch, subresource="status")
+
+    async def answer_until_done(client):
+        async with background(answer(client), "acknowledging"):
+            await asyncio.to_thread(done.wait)
+
+    with ThreadPoolExecutor(1) as pool:
+        answering = pool.submit(call, server, answer_until_done)
+        try:
+            yield
+        finally:
+            done.set()
+            answering.result()
 
 
 def add_pod(server, owner, name, logs, *, phase="Running", labels=None):

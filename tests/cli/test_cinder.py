@@ -9,9 +9,10 @@ import tarfile
 
 import pytest
 import yaml
-from tests.cli.harness import condition
+from tests.cli.harness import acknowledging, condition
 from tests.keystone.folders import CASES, plain
 
+from moorage.app.connection.cluster import kind_named
 from moorage.cinder import SYSTEM
 from moorage.cinder.workload.names import BACKEND_LABEL
 from moorage.core.meta import key_of
@@ -161,7 +162,14 @@ def test_tree_shows_backends_under_their_cinder_with_their_own_objects(moorage, 
     assert "CinderBackend down  CephPoolNotFound" in moorage("tree", "Cinder", "cinder", *where).stdout
 
 
+@pytest.fixture
+def operator(served, where):
+    with acknowledging(served, kind_named("CinderBackend").resource):
+        yield
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("operator")
 def test_wait_tells_ready_from_up(moorage, where):
     assert moorage("wait", "CinderBackend", "down", *where).returncode == 0
     assert moorage("wait", "CinderBackend", "healthy", "--for", "ServiceUp", *where).returncode == 0
@@ -171,7 +179,7 @@ def test_wait_tells_ready_from_up(moorage, where):
 
 
 def test_a_support_bundle_has_backends_and_sidecars_but_no_key(moorage, where, tmp_path):
-    assert moorage("support-bundle", "--out", "bundle.tar.gz", *where).returncode == 0
+    assert moorage("support-bundle", "--out", "bundle.tar.gz", "--pod", "openstack/volume", *where).returncode == 0
     with tarfile.open(tmp_path / "bundle.tar.gz") as archive:
         files = {item.name.partition("/")[2]: archive.extractfile(item).read().decode() for item in archive}
     assert "ceph-client-cinder" in files["objects/cinderbackends.json"]

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 import yaml
 from tests.cli.conftest import EXAMPLE, Run
-from tests.cli.harness import BACKEND, BACKENDS, SECRET, condition, declare
+from tests.cli.harness import BACKEND, BACKENDS, SECRET, acknowledging, add_pod, call, condition, declare
 from tests.real.embedded import Embedded
 
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, Key
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -87,6 +87,14 @@ def test_tree_shows_conditions_and_events(moorage: Run, served: Embedded) -> Non
     assert "Keystone openstack/none: does not exist\nName another namespace with -n" in gone.stderr
 
 
+@pytest.fixture
+def operator(served):
+    declare(served, READY)
+    with acknowledging(served, BACKENDS):
+        yield
+
+
+@pytest.mark.usefixtures("operator")
 @pytest.mark.parametrize(
     ("probe", "shown"),
     [
@@ -104,7 +112,15 @@ def test_wait_prints_an_unmet_probe_beside_ready(moorage: Run, served: Embedded,
     assert (done.returncode, done.stdout) == (0, f"openstack/planetexpress: Ready{detail}\n")
 
 
+def test_wait_ignores_a_status_that_may_predate_a_secret(moorage, served):
+    declare(served, READY)
+    wait = ("wait", "KeystoneIdentityBackend/planetexpress", "-nopenstack", "--kubeconfig", served.kubeconfig)
+    with acknowledging(served, BACKENDS, conditions=NOT_READY):
+        assert moorage(*wait, "--timeout=1s").returncode == 1
+
+
 @pytest.mark.slow
+@pytest.mark.usefixtures("operator")
 def test_wait_returns_when_ready_and_names_the_cause_on_timeout(moorage: Run, served: Embedded) -> None:
     where = ("-n", "openstack", "--kubeconfig", served.kubeconfig)
     declare(served, READY)
@@ -177,6 +193,39 @@ def test_support_bundle_has_statuses_and_events_but_no_secret(moorage: Run, serv
     assert "moorage-support/objects/secrets.json" not in files
     assert not [name for name, text in files.items() if SECRET in text or "change-me-please" in text]
     assert done.stderr == ""
+
+
+def test_support_bundle_has_other_pods_only_by_name(moorage, served, tmp_path):
+    declare(served, READY)
+    backend = call(served, lambda client: client.get(BACKENDS, BACKEND))
+    job = {"metadata": {"name": "billing", "namespace": "openstack"}}
+    billing = call(served, lambda client: client.create(resources.CONFIG_MAPS, job))
+
+    add_pod(served, backend, "child", {"main": "of a child"})
+    add_pod(served, billing, "operator", {"main": "of the chart"}, labels={"app.kubernetes.io/name": "moorage"})
+    similar = {"app.kubernetes.io/name": "keystone", "app.kubernetes.io/instance": "keystone"}
+    add_pod(served, billing, "invoices", {"main": "customer@example.org"}, labels=similar)
+
+    pod = call(served, lambda client: client.get(resources.PODS, Key("openstack", "invoices")))
+    involved = {"kind": "Pod", "namespace": "openstack", "name": "invoices", "uid": pod["metadata"]["uid"]}
+    event = job | {"involvedObject": involved, "message": "mounted payroll"}
+    call(served, lambda client: client.create(resources.CORE_EVENTS, event))
+
+    def bundled(*options):
+        done = moorage("support-bundle", "-A", "-ojson", *options, "--kubeconfig", served.kubeconfig)
+        with tarfile.open(tmp_path / "moorage-support.tar.gz") as archive:
+            text = "".join(archive.extractfile(item).read().decode() for item in archive)
+
+        marks = ("of a child", "of the chart", "password=", "invoices", "customer@example.org", "mounted payroll")
+        return [mark for mark in marks if mark in text], json.loads(done.stdout)["leftOut"]
+
+    found, left_out = bundled()
+    assert found == ["of a child", "of the chart", "password="]
+    assert (left_out["pods"], left_out["events"]) == (1, 1)
+
+    found, left_out = bundled("--pod", "openstack/invoices")
+    assert found[3:] == ["invoices", "customer@example.org", "mounted payroll"]
+    assert "pods" not in left_out
 
 
 def test_support_bundle_of_an_empty_namespace_warns(moorage: Run, served: Embedded) -> None:

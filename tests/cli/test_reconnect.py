@@ -66,6 +66,7 @@ async def test_wait_and_status_see_a_change_after_a_restart(tmp_path):
             status = await moorage(commands, "status", "--watch")
             wait = await moorage(commands, "wait", KIND.kind, "b")
             await prints(status, b"nothing is declared")
+            await prints(wait, b"does not exist")
             await client.apply(KIND.resource, backend)
             await prints(status, b"NotReconciled")
             await prints(wait, b"waiting for Ready")

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.connection.cluster import condition_named, kind_named, moorage_kinds, with_client
-from moorage.app.connection.selection import Selection
+from moorage.app.connection.selection import Named, Selection
 from moorage.app.resources.status import state_of
 from moorage.cli.options import (
     Output,
     output_option,
     positive_seconds,
 )
-from moorage.cli.output import print_json
+from moorage.cli.output import print_json, print_warning
 from moorage.cli.selection import resource_arguments
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
@@ -36,6 +36,8 @@ def command(selection: Selection, condition: str | None, timeout: str, output: O
     rollout has finished. Reconnects if the server restarts. Fails early if an edit or an adoption is held back until
     you revert or force it.
 
+    If a resource uses Secrets, the command first annotates it, and waits for a status that has seen their values.
+
     Example:  moorage wait KeystoneIdentityBackend planetexpress -n openstack --timeout 5m
     """
     from moorage.cli.wait_loop import Wait, follow_all
@@ -51,12 +53,25 @@ def command(selection: Selection, condition: str | None, timeout: str, output: O
             progress = Progress(f"{type_} did not become True within {timeout}", quiet=output is Output.json)
             waits.append(Wait(named, type_, progress, needs_health=condition is None))
 
+        await _refresh_statuses(client, [wait.named for wait in waits if wait.named.resource.kind in moorage_kinds()])
         await follow_all(client, waits, seconds, timeout)
         return [state_of(wait.progress.last).to_wire() for wait in waits if wait.progress.last]
 
     states = with_client(selection.target, follow)
     if output is Output.json:
         print_json(states if selection.manifests else states[0])
+
+
+async def _refresh_statuses(client: Client, resources: list[Named]) -> None:
+    """A user who may only read cannot ask for a fresh status. Their wait still works, and says what it cannot know."""
+    from moorage.app.wait.applied import refresh_status
+    from moorage.kube.errors import Forbidden
+
+    for named in resources:
+        try:
+            await refresh_status(client, named)
+        except Forbidden:
+            print_warning(f"you may not annotate {named}, so its status may predate a change of its Secrets")
 
 
 def _condition_type(text: str) -> str:

@@ -47,14 +47,14 @@ class Progress:
         if self.record(line):
             self._print()
 
-    def report_waiting(self, line: str, late_advice: str = "") -> None:
+    def report_waiting(self, line: str, late_advice: str = "", *, delay: float = 0.0) -> None:
         """Print a line with the elapsed time, and repeat it, with `late_advice`, for as long as it applies."""
         if not self.record(line):
             return
 
         self.late_advice = late_advice
-        if self.delay:
-            self._timer = asyncio.get_running_loop().call_later(self.delay, self._repeat)
+        if seconds := max(delay, self.delay):
+            self._timer = asyncio.get_running_loop().call_later(seconds, self._repeat)
         else:
             self._repeat()
 

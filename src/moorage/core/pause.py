@@ -8,6 +8,8 @@ from typing import Final
 from .meta import JsonObject, annotations_of, is_terminating, key_of
 
 PAUSE: Final = "moorage.internal/paused"
+RESTORED: Final = "moorage.internal/restored"
+"""Pauses a resource on a restored machine, and keeps its pods from starting."""
 PAUSED: Final = "Paused"
 """The reason of Ready, and of the warning event."""
 
@@ -18,7 +20,7 @@ def is_paused(obj: JsonObject) -> bool:
     Any value but `false` pauses, because a misspelled request must not be ignored in an emergency.
     """
     annotations = annotations_of(obj)
-    return str(annotations.get(PAUSE, "false")).lower() != "false"
+    return RESTORED in annotations or str(annotations.get(PAUSE, "false")).lower() != "false"
 
 
 def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_command: bool = False) -> str:
@@ -29,6 +31,12 @@ def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_c
 
     key = key_of(paused)
     who = "it" if paused is obj else f"{paused['kind']} {key.name}"
+    if RESTORED in annotations_of(paused):
+        return (
+            f"{who} is paused, because it was restored and would write to a system outside this machine;"
+            " once the original machine has stopped, apply your current manifests and run `moorage resume --restored`"
+        )
+
     effect = "its deletion waits" if is_terminating(obj) else "nothing is checked, repaired or rotated"
     namespace = f" -n {key.namespace}" if key.namespace else ""
     resume = "" if is_command else f" or run `moorage resume {paused['kind']}/{key.name}{namespace}`"

@@ -8,17 +8,40 @@ import platform
 import tarfile
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from moorage import __version__
+from moorage.app.connection.selection import Named, read
 from moorage.app.resources.status import nothing_declared, states
+from moorage.app.resources.workload_labels import is_from_chart, labelled_owner
 from moorage.app.systems import KINDS
-from moorage.core.meta import JsonObject, ResourceType, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of, owners_of, text_at
 from moorage.core.redaction import redacted, without_secrets
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.errors import ApiError
+
+_OWNERS_FIRST: Final = (
+    resources.DEPLOYMENTS,
+    resources.REPLICA_SETS,
+    resources.CRON_JOBS,
+    resources.JOBS,
+    resources.PODS,
+    resources.SERVICES,
+    resources.PVCS,
+    resources.NETWORK_POLICIES,
+    resources.CORE_EVENTS,
+)
+
+
+class Bundle(NamedTuple):
+    """The files by name, the number of other objects by plural name, and a warning if no resource was found."""
+
+    files: dict[str, str]
+    left_out: dict[str, int]
+    warning: str
 
 
 def write_archive(out: Path, files: Mapping[str, str]) -> None:
@@ -31,38 +54,62 @@ def write_archive(out: Path, files: Mapping[str, str]) -> None:
     out.chmod(0o600)
 
 
-async def collect(client: Client, namespace: str) -> tuple[dict[str, str], str]:
-    """Return the files by name, and a warning if no resource was found."""
+async def collect(client: Client, namespace: str, *, named_pods: Sequence[Key] = ()) -> Bundle:
+    """Collect Moorage's own objects and the named pods. A bundle is sent to others, so it has nothing else."""
     facts = {"moorage": __version__, "python": platform.python_version(), "system": platform.platform()}
     found = await states(client, namespace)
     files = {
         "versions.json": _text({**facts, "server": await client.raw("GET", "/version")}),
         "status.json": _text([state.to_wire() for state in found]),
     }
-    for resource in (*(kind.resource for kind in KINDS), *_collected()):
+
+    further_pods = [await read(client, Named(resources.PODS, key)) for key in named_pods]
+    ours = _Ownership({(state.kind, Key(state.namespace, state.name)) for state in found})
+    ours.uids.update(pod["metadata"]["uid"] for pod in further_pods)
+    left_out = {}
+
+    for resource in (*(kind.resource for kind in KINDS), *_OWNERS_FIRST):
         try:
-            listing = await client.list(resource, namespace)
+            listed = (await client.list(resource, namespace)).items
         except ApiError as error:
             files[f"objects/{resource.plural}.error"] = redacted(str(error))
             continue
-        files[f"objects/{resource.plural}.json"] = _text([_without_noise(item) for item in listing.items])
+
+        included = [item for item in listed if ours.claim(resource, item)]
+        if others := len(listed) - len(included):
+            left_out[resource.plural] = others
+
         if resource == resources.PODS:
-            files |= await _logs(client, listing.items)
-    return files, "" if found else await nothing_declared(client, namespace)
+            included = list({key_of(pod): pod for pod in (*included, *further_pods)}.values())
+            files |= await _logs(client, included)
+        files[f"objects/{resource.plural}.json"] = _text([_without_noise(item) for item in included])
+
+    files["left-out.json"] = _text(left_out)
+    return Bundle(files, left_out, "" if found else await nothing_declared(client, namespace))
 
 
-def _collected() -> tuple[ResourceType, ...]:
-    return (
-        resources.CORE_EVENTS,
-        resources.DEPLOYMENTS,
-        resources.REPLICA_SETS,
-        resources.PODS,
-        resources.JOBS,
-        resources.CRON_JOBS,
-        resources.SERVICES,
-        resources.PVCS,
-        resources.NETWORK_POLICIES,
-    )
+@dataclass
+class _Ownership:
+    """The Moorage resources, and the UIDs of everything that has been found to belong to Moorage."""
+
+    declared: set[tuple[str, Key]]
+    uids: set[str] = field(default_factory=set)
+
+    def claim(self, resource: ResourceType, obj: JsonObject) -> bool:
+        """Return whether the object is ours, and remember it for its children and events."""
+        is_ours = self._is_ours(resource, obj)
+        if is_ours:
+            self.uids.add(obj["metadata"]["uid"])
+        return is_ours
+
+    def _is_ours(self, resource: ResourceType, obj: JsonObject) -> bool:
+        if resource == resources.CORE_EVENTS:
+            return text_at(obj, "involvedObject", "uid") in self.uids
+        if resource not in _OWNERS_FIRST or obj["metadata"]["uid"] in self.uids or is_from_chart(obj):
+            return True
+        if resource == resources.PVCS and labelled_owner(obj) in self.declared:  # retained data has no owner
+            return True
+        return any(owner["uid"] in self.uids for owner in owners_of(obj))
 
 
 async def _logs(client: Client, pods: Sequence[JsonObject]) -> dict[str, str]:

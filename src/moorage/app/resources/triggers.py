@@ -18,7 +18,7 @@ from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, held
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject, Key, annotations_of, key_of, status_of, text_at
-from moorage.core.pause import PAUSE, PAUSED
+from moorage.core.pause import PAUSE, PAUSED, RESTORED
 from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT, propagated_at, tokens_expired_at
@@ -50,11 +50,17 @@ async def request_reconcile(client: Client, named: Named) -> None:
 
 async def request_fresh_status(client: Client, named: Named) -> None:
     """Start a reconcile that the operator acknowledges in the status."""
-    await annotate(client, named, await read(client, named), {RECONCILE_AT: datetime.now(UTC).isoformat()})
+    await annotate(client, named, await read(client, named), reconcile_request())
+
+
+def reconcile_request() -> dict[str, str]:
+    return {RECONCILE_AT: datetime.now(UTC).isoformat()}
 
 
 async def set_paused(client: Client, named: Named, *, paused: bool) -> None:
-    await annotate(client, named, await read(client, named), {PAUSE: "true" if paused else None})
+    await annotate(
+        client, named, await read(client, named), {PAUSE: "true"} if paused else {PAUSE: None, RESTORED: None}
+    )
 
 
 async def until_paused(client: Client, named: Named, seconds: float) -> None:

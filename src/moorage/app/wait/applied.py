@@ -8,7 +8,7 @@ from itertools import product
 
 from moorage.app.connection.selection import Named
 from moorage.app.resources.apply import Applied
-from moorage.app.resources.triggers import request_fresh_status
+from moorage.app.resources.triggers import annotate, reconcile_request, request_fresh_status
 from moorage.app.systems import KINDS
 from moorage.core.errors import TransportError
 from moorage.core.meta import Key, is_terminating, key_of
@@ -38,6 +38,17 @@ async def prepare_wait(client: Client, applied: Sequence[Applied]) -> list[Named
             await request_fresh_status(client, named)
 
     return list(dict.fromkeys([*declared, *users]))
+
+
+async def refresh_status(client: Client, named: Named) -> None:
+    """Ask for a fresh status if the resource uses a Secret or ConfigMap, whose changes leave its generation as it is.
+
+    Raises Forbidden if the user may not annotate the resource.
+    """
+    with suppress(NotFound):  # a new resource reads the current values anyway
+        obj = await client.get(*named)
+        if any(_references(obj.get("spec"))):
+            await annotate(client, named, obj, reconcile_request())
 
 
 async def access_changes(client: Client, resources: Sequence[Named]) -> dict[str, str]:
