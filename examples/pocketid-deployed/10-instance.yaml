@@ -2,6 +2,9 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: identity
+  annotations:  # Argo CD and Flux never delete this namespace, and the data in it
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 ---
 apiVersion: pocketid.internal/v1alpha1
 kind: PocketIDInstance

@@ -2,18 +2,25 @@
 
 import json
 import socket
+from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
+import yaml
 from tests.cli.harness import call, kubeconfig_for, up
+from tests.examples import SHIPPED
 
 from moorage import __version__
+from moorage.app import starters
+from moorage.app.diagnostics.namespaces import check_namespaces
 from moorage.app.diagnostics.operator_version import running_operator
 from moorage.app.machine.run import install
+from moorage.core.errors import ExternalError
 from moorage.core.meta import Key
 from moorage.keystone import KINDS
-from moorage.kube.resources import CRDS, LEASES, NAMESPACES
+from moorage.kube.resources import CRDS, LEASES, NAMESPACES, PVCS
 from moorage.runtime.lease import Election
+from moorage.runtime.pruning import KEPT_NAMESPACE, SYNC_OPTIONS
 
 pytestmark = pytest.mark.slow
 LEASE = Key("moorage-system", "moorage")
@@ -76,3 +83,50 @@ def test_version_needs_no_server(moorage, tmp_path):
         for kubeconfig in ("absent", kubeconfig_for(silent, tmp_path)):
             done = moorage("version", "--kubeconfig", kubeconfig)
             assert (done.returncode, done.stdout, done.stderr) == (0, offline, "")
+
+
+ARGO = {"argocd.argoproj.io/tracking-id": "cloud:/Namespace:/openstack"}
+FLUX = {"kustomize.toolkit.fluxcd.io/name": "cloud"}
+
+
+@pytest.mark.parametrize(
+    ("name", "labels", "annotations", "is_prunable"),
+    [
+        ("by-hand", {}, {}, False),
+        ("argo", {}, ARGO, True),
+        ("argo-label", {"app.kubernetes.io/instance": "cloud"}, {}, True),
+        ("argo-deletes", {}, ARGO | {SYNC_OPTIONS: "Prune=false"}, True),
+        ("argo-confirms", {}, ARGO | {SYNC_OPTIONS: "Prune=confirm, Delete=confirm"}, False),
+        ("argo-keeps", {}, ARGO | KEPT_NAMESPACE, False),
+        ("flux", FLUX, {SYNC_OPTIONS: KEPT_NAMESPACE[SYNC_OPTIONS]}, True),
+        ("flux-keeps", FLUX, KEPT_NAMESPACE, False),
+    ],
+)
+def test_prunable_namespace_fails_once_it_has_data(served, name, labels, annotations, is_prunable):
+    owner = {"app.kubernetes.io/name": "keystone", "app.kubernetes.io/instance": "deleted"}
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+
+    async def named_in_failure(client):
+        try:
+            await check_namespaces(client)
+        except ExternalError as error:
+            return name in error.what.replace(",", "").split()
+        return False
+
+    async def work(client):
+        await client.create(NAMESPACES, {"metadata": {"name": name, "labels": labels, "annotations": annotations}})
+        assert not await named_in_failure(client)
+
+        await client.create(PVCS, {"metadata": {"name": "data", "namespace": name, "labels": owner}, "spec": spec})
+        assert await named_in_failure(client) is is_prunable
+
+    call(served, work)
+
+
+def test_namespaces_of_starters_and_examples_are_never_pruned():
+    files = [*Path(starters.__file__).parent.glob("*.in"), *SHIPPED.glob("*/*.yaml")]
+    documents = [text for file in files for text in file.read_text().split("\n---\n") if "\nkind: Namespace" in text]
+
+    assert len(documents) > 3
+    for text in documents:
+        assert yaml.safe_load(text)["metadata"]["annotations"] == KEPT_NAMESPACE

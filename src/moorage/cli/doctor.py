@@ -22,8 +22,8 @@ def command(demo: str | None, installation: bool, kubeconfig: str | None, contex
     Checks what `moorage up` or a demo needs, and prints the command that installs the missing packages. Exits with
     status 1 if anything is missing. It also shows the age of each built-in image.
 
-    With --installation, it checks the API server, the CRDs, the operator and its webhook instead, on a cluster or one
-    machine. This needs an administrator's kubeconfig, and changes nothing.
+    With --installation, it checks the API server, the CRDs, the operator and its webhook instead, and that Argo CD or
+    Flux cannot prune a namespace with data. This needs an administrator's kubeconfig, and changes nothing.
 
     Example:  moorage doctor cinder
     """

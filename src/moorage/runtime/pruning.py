@@ -13,6 +13,9 @@ from moorage.core.meta import JsonObject, annotations_of, owners_of
 INSTANCE: Final = "app.kubernetes.io/instance"
 SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 NO_PRUNING: Final = {SYNC_OPTIONS: "Prune=false,Delete=false", "argocd.argoproj.io/compare-options": "IgnoreExtraneous"}
+FLUX_PRUNE: Final = "kustomize.toolkit.fluxcd.io/prune"
+KEPT_NAMESPACE: Final = {SYNC_OPTIONS: NO_PRUNING[SYNC_OPTIONS], FLUX_PRUNE: "disabled"}
+"""The annotations with which Argo CD and Flux keep a Namespace, whose deletion would destroy the retained data in it."""
 
 
 def no_pruning(*objects: JsonObject) -> dict[str, str]:

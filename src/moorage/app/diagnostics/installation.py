@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from moorage import __version__
 from moorage.app.connection.cluster import Target, with_client
+from moorage.app.diagnostics.namespaces import check_namespaces
 from moorage.app.diagnostics.operator_version import running_operator
 from moorage.app.machine.prerequisites import Prerequisite
 from moorage.app.systems import KINDS
@@ -36,6 +37,7 @@ def check_installation(target: Target) -> list[Prerequisite]:
             await _check("CRDs", _crds, client),
             await _check("operator", _operator, client),
             await _check("webhook", _webhook, client),
+            await _check("namespaces", check_namespaces, client),
         ]
 
     try:

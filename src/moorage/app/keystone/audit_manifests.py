@@ -21,6 +21,7 @@ from moorage.keystone.importing.host_files import DomainFile, HostFiles
 from moorage.keystone.importing.ldap import certificates_in
 from moorage.keystone.importing.result import Imported
 from moorage.runtime.manifests.files import text_of
+from moorage.runtime.pruning import KEPT_NAMESPACE
 
 
 class Manifests(NamedTuple):
@@ -57,7 +58,8 @@ def build_manifests(
     for label, result in results.items():
         for kind, lines in (("note", result.notes), ("not imported", result.left_out), ("fill in", to_fill_in(result))):
             notes += [f"{label}: {kind}: {line}" for line in lines]
-    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": key.namespace}}
+    metadata = {"name": key.namespace, "annotations": KEPT_NAMESPACE}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
     files = {f"{key.name}.secrets.yaml": dump_all(secrets)} if secrets else {}
     files[f"{key.name}.yaml"] = dump_all([namespace, keystone])
     documents = {url: document for result in results.values() for url, document in result.documents.items()}
