@@ -123,7 +123,7 @@ class Node:
 
     def _is_resuming(self, key: Key) -> bool:
         deployment = self.api.get(DEPLOYMENTS, key)
-        if deployment is None or deployment["spec"].get("replicas") == 0:
+        if deployment is None or deployment["spec"].get("replicas") == 0 or self.options.hold(deployment):
             return False
         pods = [pod for owner in self.api.owned(REPLICA_SETS, deployment) for pod in self.api.owned(PODS, owner)]
         reported = {uid for uid, (worker, _) in self._workers.items() if worker.reported}

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from moorage.core.backoff import Backoff
+from moorage.core.meta import JsonObject
 from moorage.node.images.store import Recipe, default_cache
 from moorage.node.network.publish import Publication
 
@@ -34,6 +35,7 @@ class NodeOptions:
         steady_after: the run time after which a container's backoff resets.
         resync: the longest interval between syncs of a pod or controller.
         publications: Services to serve on chosen host addresses.
+        hold: returns why a pod or a Deployment must not start yet, or "". Call `Node.sync_all` when that changes.
     """
 
     recipes: Sequence[Recipe] = ()
@@ -45,3 +47,4 @@ class NodeOptions:
     steady_after: float = 600.0
     resync: float = 300.0
     publications: Sequence[Publication] = ()
+    hold: Callable[[JsonObject], str] = lambda _obj: ""

@@ -145,6 +145,31 @@ async def test_upgrade_keeps_the_client_and_its_secret(api: Cloud) -> None:
     assert await _login(api) == 200
 
 
+async def test_restored_server_starts_only_once_it_is_resumed(moorage_up: Machine, api: Cloud, tmp_path: Path) -> None:
+    """A running copy would push its outdated users to SCIM applications, and send mail."""
+    copy = Machine(tmp_path, moorage_up.directory, arguments=moorage_up.arguments)
+    await asyncio.to_thread(moorage_up.stop)
+    moorage_up.run("backup", str(tmp_path / "all.tar.gz"), "--data", str(moorage_up.data))
+    copy.run("restore", "all.tar.gz", "--data", str(copy.data))
+
+    try:
+        await asyncio.to_thread(copy.start)
+        async with cloud(copy.kubeconfig) as opened:
+            restored = Cloud(opened.client, NAMESPACE)
+            [pod] = (await restored.client.list(resources.PODS, NAMESPACE)).items
+            await restored.until(
+                resources.PODS, pod["metadata"]["name"], lambda obj: "be resumed" in str(obj), limit=60
+            )
+            assert not copy.pods()
+
+            copy.run("resume", "--restored")
+            await _wait_for_service(restored)
+            assert await _login(restored) == 200
+    finally:
+        await asyncio.to_thread(copy.stop)
+        await asyncio.to_thread(moorage_up.start)
+
+
 async def test_server_is_adopted_after_a_crash_without_a_rollout(moorage_up: Machine, api: Cloud) -> None:
     before, generation = await _credentials(api), await _generation(api)
     await asyncio.to_thread(moorage_up.kill)

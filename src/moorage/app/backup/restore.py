@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import IO
 
 from moorage.app.backup import archive
+from moorage.app.backup.restored_copy import MARKER
 from moorage.app.machine.data_lock import LOCK, data_flag, lock_data
 from moorage.app.machine.state import running_machines
 from moorage.core.errors import InputError
@@ -36,6 +37,7 @@ def restore_backup(source: Path, data: Path) -> None:
             _require_empty(data)
             with tempfile.TemporaryDirectory(prefix=".restore-", dir=data) as staging:
                 _extract(file, str(source), Path(staging))
+                Path(staging, MARKER).touch()
                 sync_filesystem(data)
                 _set_remains_aside(data)
                 # The store moves last: `moorage up` refuses a used directory without one.

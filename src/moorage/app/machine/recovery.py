@@ -7,6 +7,7 @@ from collections.abc import Collection
 from contextlib import aclosing, suppress
 from typing import Final, NamedTuple
 
+from moorage.app.connection.selection import Named
 from moorage.app.resources.status import State, states
 from moorage.app.wait.watch import changes
 from moorage.core.meta import Key
@@ -22,9 +23,10 @@ class Resource(NamedTuple):
     key: Key
 
 
-async def expected_resources(client: Client) -> set[Resource]:
+async def expected_resources(client: Client, paused: Collection[Named] = ()) -> set[Resource]:
     """Return the resources that worked before the restart, or that it interrupted in a rollout."""
-    return {_resource(state) for state in await states(client, "") if state.succeeds or _is_rolling_out(state)}
+    working = {_resource(state) for state in await states(client, "") if state.succeeds or _is_rolling_out(state)}
+    return working - {Resource(named.resource.kind, named.key) for named in paused}
 
 
 async def await_working(client: Client, controllers: Collection[Controller], expected: set[Resource]) -> list[str]:

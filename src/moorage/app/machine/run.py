@@ -16,6 +16,7 @@ import click
 
 from moorage import cinder, keystone
 from moorage.apiserver import Server
+from moorage.app.backup.restored_copy import WaitingPods, pause_if_restored, restored_resources
 from moorage.app.machine.address_claim import claim_addresses
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
@@ -66,6 +67,10 @@ IMAGES = (
     Recipe(("moorage/keystone-federation-proxy",), _SERVICE / "sidecar"),
 )
 _RESUME_TIMEOUT = 120.0
+_RESTORED = (
+    "restored resources that write to outside systems are paused; `moorage status -A` lists them. Unless this is a"
+    " rehearsal, apply your current manifests and run `moorage resume --restored`"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,11 +128,22 @@ async def _run(options: UpOptions, lock: int) -> None:
         controllers = [next((ours for ours in mounting if ours.kind is spec.kind), spec) for spec in CONTROLLERS]
         operator = Operator(controllers, client, operator_options)
         handlers.operator = operator
-        settings = NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo, publications=options.publications)
+
+        await pause_if_restored(client, options.data)
+        restored = set(await restored_resources(client))
+        if restored:
+            click.echo(f"warning: {_RESTORED}", err=True)
+
+        waiting = WaitingPods(restored)
+        recipes = (*options.images, *IMAGES)
+        settings = NodeOptions(recipes=recipes, say=click.echo, publications=options.publications, hold=waiting.reason)
         node = Node(client, options.data, settings)
-        recovered = partial(await_working, client, operator.controllers.values(), await expected_resources(client))
+        resumption = restarting(partial(waiting.follow, client, node.sync_all))
+
+        expected = await expected_resources(client, restored)
+        recovered = partial(await_working, client, operator.controllers.values(), expected)
         readiness = restarting(partial(_hold_ready, lock, stop, operator, node, recovered))
-        async with background(readiness, "readiness", endless=False):
+        async with background(readiness, "readiness", endless=False), background(resumption, "resume", endless=False):
             await _until_stopped(stop, operator, node, options)
 
 
