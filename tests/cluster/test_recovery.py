@@ -111,6 +111,8 @@ def test_an_old_token_validates_after_a_restore_into_an_empty_cluster(cluster, d
 
     follow(cluster, "Restore them before the operator")
     cluster.install()
+    cluster.kubectl("-n", "openstack", "wait", KEYSTONE, "--for=jsonpath={.status.conditions[0].reason}=Paused")
+    assert cluster.get("openstack", "pods")["items"] == []
     follow(cluster, "Start the operator")
 
     new = connect(cluster)

@@ -66,6 +66,8 @@ moorage/keystone/backend/reconcile/federation/retention.py:
   tests: [tests/keystone/backend/reconcile/test_retention.py]
 moorage/keystone/backend/settings/compare/lost_lines.py:
   tests: [tests/keystone/backend/rollout/test_lost_lines.py]
+moorage/keystone/backend/settings/compare/lost_qualifiers.py:
+  tests: [tests/keystone/backend/rollout/test_lost_qualifiers.py]
 moorage/keystone/backend/rollout/removals.py:
   tests: [tests/keystone/backend/rollout/test_removals.py, tests/keystone/backend/settings/test_bearer.py, tests/keystone/backend/rollout/test_lost_lines.py]
   equivalent:
@@ -263,6 +265,15 @@ moorage/delegation/workloads/login.py:
         - "_check_validity: if ctx.bundles and is_svid_subject(token.subject, ctx.config): -> if is_svid_subject(token.subject, ctx.config):"
 
 # Reading a backup
+moorage/app/backup/restored_copy.py:
+  tests: [tests/cli/test_restored_copy.py]
+  functions: [pause_if_restored, _is_self_contained_keystone, _keystone_of, restored_resources]
+moorage/app/diagnostics/namespaces.py:
+  tests: [tests/cli/test_installation.py]
+  functions: [_is_prunable, _is_kept_by_argo, _is_kept_by_flux]
+moorage/runtime/clusters/registration.py:
+  tests: [tests/runtime/test_clusters.py]
+  functions: [kubeconfig_for, lacks_namespaces, _is_registration, _check_namespace]
 moorage/app/backup/archive.py:
   tests: [tests/cli/test_backup_archive.py]
   functions: [read, _read_entries, _check_header, _problem, _describe]

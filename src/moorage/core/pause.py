@@ -9,7 +9,7 @@ from .meta import JsonObject, annotations_of, is_terminating, key_of
 
 PAUSE: Final = "moorage.internal/paused"
 RESTORED: Final = "moorage.internal/restored"
-"""Pauses a resource on a restored machine, and keeps its pods from starting."""
+"""Pauses a resource that was restored from a backup. On one machine, it also keeps the pods from starting."""
 PAUSED: Final = "Paused"
 """The reason of Ready, and of the warning event."""
 
@@ -33,8 +33,8 @@ def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_c
     who = "it" if paused is obj else f"{paused['kind']} {key.name}"
     if RESTORED in annotations_of(paused):
         return (
-            f"{who} is paused, because it was restored and would write to a system outside this machine;"
-            " once the original machine has stopped, apply your current manifests and run `moorage resume --restored`"
+            f"{who} is paused, because it was restored and would write to an outside system;"
+            " once the original has stopped, apply your current manifests and run `moorage resume --restored`"
         )
 
     effect = "its deletion waits" if is_terminating(obj) else "nothing is checked, repaired or rotated"

@@ -14,6 +14,7 @@ from moorage.keystone.backend.settings.mappings.warnings import missing_attribut
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 from moorage.keystone.types.federation import DEFAULT_SCOPES
 
+from .lost_qualifiers import restore_qualifiers
 from .provider_defaults import omitted_settings
 
 
@@ -22,6 +23,7 @@ def lost_lines(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> It
     yield from omitted_settings(old.spec, new.spec)
     yield from _lost_scopes(old.spec, new.spec)
     yield from _lost_attributes(old.spec, new.spec)
+    yield from restore_qualifiers(old.spec, new.spec).edits
     yield from (omission.edit for omission in compared_rules(old, new).omissions)
 
 
