@@ -15,7 +15,7 @@ SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 NO_PRUNING: Final = {SYNC_OPTIONS: "Prune=false,Delete=false", "argocd.argoproj.io/compare-options": "IgnoreExtraneous"}
 FLUX_PRUNE: Final = "kustomize.toolkit.fluxcd.io/prune"
 KEPT_NAMESPACE: Final = {SYNC_OPTIONS: NO_PRUNING[SYNC_OPTIONS], FLUX_PRUNE: "disabled"}
-"""The annotations with which Argo CD and Flux keep a Namespace, whose deletion would destroy the retained data in it."""
+"""The annotations with which Argo CD and Flux keep a Namespace, whose deletion would destroy retained data."""
 
 
 def no_pruning(*objects: JsonObject) -> dict[str, str]:

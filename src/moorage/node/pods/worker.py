@@ -198,7 +198,7 @@ class Worker:
         return not self._finished and (self.admitted or bool(live_runs(self.folder)))
 
     def _admit(self) -> bool:
-        """Hold the pod back on request, or while one that it excludes is active. In a cluster, the scheduler does this."""
+        """Hold the pod back on request, or while one that it excludes is active, as a scheduler would."""
         if not self.is_active and (reason := self.host.options.hold(self.pod)):
             self._block_all("PodInitializing", reason)
             return False

@@ -14,7 +14,7 @@ Item = TypeVar("Item", RoleAssignment, ExtraRoleAssignment)
 _EFFECTS: Final = {
     "inherited": "the group gets the role on the project or domain itself. If you mean that, write inherited: false",
     "roleDomain": "the group gets the global role of that name",
-    "project.domainName": "the group gets the role on this domain's project. If you mean that, write this domain's name",
+    "project.domainName": "the group gets the role on this domain's project. If you mean that, name this domain",
 }
 
 
