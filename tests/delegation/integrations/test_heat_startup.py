@@ -7,6 +7,7 @@ import subprocess
 import pytest
 from tests.real.environments import install_moorage_auth
 from tests.real.heat import Heat, environment
+from tests.real.process import running
 
 pytestmark = pytest.mark.acceptance
 CONF = """\
@@ -22,6 +23,7 @@ delegation_url = https://127.0.0.1:9
 svid_cert = svid.pem
 svid_key = svid.key
 """
+UNSUPPORTED = r"patch_engine: supports only Heat .*27, but this is 99\.0\.0"
 
 
 @pytest.fixture
@@ -38,11 +40,26 @@ def failure(heat):
     return result.stderr.splitlines()[-1]
 
 
-def test_an_untested_version_is_refused(heat, tmp_path):
+@pytest.fixture
+def untested_version(heat, tmp_path):
     [installed] = heat.venv.glob("lib/*/site-packages/openstack_heat-*.dist-info")
     metadata = shutil.copytree(installed, tmp_path / "plugins" / "openstack_heat-99.0.0.dist-info") / "METADATA"
     metadata.write_text(re.sub(r"(?m)^Version: .*", "Version: 99.0.0", metadata.read_text()))
-    assert re.search(r"patch_engine: supports only Heat .*27, but this is 99\.0\.0", failure(heat))
+
+
+def test_an_untested_version_is_refused_if_the_patch_is_demanded(heat, untested_version):
+    assert re.search(UNSUPPORTED, failure(heat))
+
+
+def test_an_untested_version_starts_unpatched_by_default(heat, untested_version):
+    heat.configure("0-base", CONF.replace("patch_engine = true\n", ""))
+
+    log = heat.folder / "heat-engine.log"
+
+    with running(heat.engine) as engine:
+        engine.wait_until(lambda: re.search(r"Starting \d+ workers", log.read_text()), limit=120)
+
+    assert re.search(f"WARNING .*unpatched.*{UNSUPPORTED}", log.read_text())
 
 
 @pytest.mark.parametrize(

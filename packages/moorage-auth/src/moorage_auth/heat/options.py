@@ -17,8 +17,8 @@ CONF.register_opts(
     [
         cfg.BoolOpt(
             "patch_engine",
-            default=False,
-            help="Wrap methods of heat-engine, so that it checks templates, reports unusable grants and moves stacks.",
+            help="Wrap methods of heat-engine, so that it checks templates, reports unusable grants and moves stacks."
+            " By default, only a supported Heat is patched. With true, any other refuses to start.",
         ),
         cfg.ListOpt("project_ids", default=[], help="IDs of the projects whose stacks get grants. Empty means all."),
         cfg.BoolOpt("drop_roles", default=False, help="Use a grant even if it holds fewer roles than a trust would."),

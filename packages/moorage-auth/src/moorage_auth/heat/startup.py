@@ -6,14 +6,16 @@ work is done by this module's import. It does nothing unless heat.conf selects t
 
 from __future__ import annotations
 
+import logging
 from importlib.metadata import version
 
 from keystoneauth1.exceptions import OptionError
 from keystoneauth1.loading import load_auth_from_conf_options
 
 from .options import CONF, trustee
-from .releases import check_methods, check_series
+from .releases import Unsupported, check_methods, check_series
 
+LOG = logging.getLogger(__name__)
 BACKEND = "moorage_auth.heat.backend.GrantBackend"
 
 
@@ -41,8 +43,18 @@ def _start() -> None:
         if CONF.service_grants[option] and not trustee().password:
             raise ValueError(f"[service_grants] {option}: needs trusts; set the password options in [trustee]")
     dict(CONF.service_grants)  # oslo.config rejects a malformed value only when it is read
-    if CONF.service_grants.patch_engine:
+
+    if CONF.service_grants.patch_engine is None:
+        _patch_engine_if_supported()
+    elif CONF.service_grants.patch_engine:
         _patch_engine()
+
+
+def _patch_engine_if_supported() -> None:
+    try:
+        _patch_engine()
+    except Unsupported as error:
+        LOG.warning("The engine runs unpatched, so a signal for an unusable grant gets 200 and is lost: %s", error)
 
 
 def _patch_engine() -> None:
