@@ -109,9 +109,6 @@ delegationService:
   # A Secret in the release's namespace. Each key becomes a file that `config` can refer to by name.
   secretName: moorage-delegation
   # The options of delegation.conf by section. See docs/reference/delegation-configuration.md.
-  # In the section `delegation`, a new service gets `actor_labels: true`, `audit_retention_days: 90`,
-  # `cascade_app_cred: true` and `grace_period: 3600` unless you set them. An existing service keeps its values.
-  # `helm template` and Argo CD cannot tell them apart, so set all four there.
   config:
     oauth2: {}
     keystone: {username: delegation, password_file: keystone-password}

@@ -97,8 +97,8 @@ spec:
                 maxLength: 128
               enabled:
                 type: boolean
-                description: Whether the client may authenticate. Turning this off is reversible.
-                default: true
+                description: Whether the client may authenticate. Turning this off is reversible. If unset, a new client is
+                  enabled and a disabled one stays disabled.
               serviceGrants:
                 type: boolean
                 description: Whether the service may redeem grants.
@@ -127,7 +127,7 @@ spec:
                   minLength: 1
                   maxLength: 255
                 description: The only roles that tokens may carry; list implied ones too. A grant left with no role is paused.
-                  Unset means no ceiling.
+                  Unset means all roles but admin and service.
                 minItems: 1
                 maxItems: 100
                 x-kubernetes-list-type: atomic
@@ -171,9 +171,10 @@ spec:
                 type: string
                 enum:
                 - Retain
+                - Orphan
                 - Delete
-                description: Whether deleting this resource deletes the client. Deleting a client permanently disables its
-                  grants.
+                description: The effect of deleting this resource. Retain disables the client and keeps its grants, Orphan
+                  leaves it working, and Delete deletes it, which permanently disables its grants.
                 default: Retain
             required:
             - credentialsSecretRef
@@ -331,6 +332,61 @@ spec:
                 required:
                 - verdict
                 - reason
+              heldChange:
+                type: object
+                description: Present while a change is held back.
+                properties:
+                  cause:
+                    type: string
+                    description: Why it is held, as one CamelCase word.
+                  message:
+                    type: string
+                    description: The cause and the fix, in words.
+                  fields:
+                    type: array
+                    items:
+                      type: string
+                    description: The fields to check, such as spec.ldap.url, if they are known.
+                  revision:
+                    type: string
+                    description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                  inEffect:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: The storage settings or role assignments that stay.
+                  objections:
+                    type: array
+                    items:
+                      type: object
+                      description: One reason why a change is not rolled out.
+                      properties:
+                        cause:
+                          type: string
+                          description: Why it is held, as one CamelCase word.
+                        message:
+                          type: string
+                          description: The cause and the fix, in words.
+                        fields:
+                          type: array
+                          items:
+                            type: string
+                          description: The fields to check, such as spec.ldap.url, if they are known.
+                        revision:
+                          type: string
+                          description: The value of the force-rollout annotation that forces it. Absent if it cannot be forced.
+                        inEffect:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: The storage settings or role assignments that stay.
+                      required:
+                      - cause
+                      - message
+                    description: The separate causes, if there are several.
+                required:
+                - cause
+                - message
               lastHandledReconcileAt:
                 type: string
                 description: The value of the moorage.internal/reconcile-at annotation at the last reconcile.

@@ -10,10 +10,15 @@
 {{- $_ := set $fixed.interface_metrics "peers" (printf "moorage-delegation-peers.%s.svc:8080" .Release.Namespace) }}
 {{- end }}
 {{- $config := deepCopy .Values.delegationService.config }}
-{{- range $name, $initial := dict "actor_labels" true "audit_retention_days" 90 "cascade_app_cred" true "grace_period" 3600 }}
-{{- $value := include "moorage.delegation.default" (list $ $name $initial) }}
-{{- if and $value (not (hasKey ($config.delegation | default dict) $name)) }}
-{{- $_ := set $fixed.delegation $name $value }}
+{{- /*
+An earlier chart wrote these lines for the user. The service applies its defaults only to new grants and new audit
+directories, so dropping the lines would end a protection of the existing ones.
+*/}}
+{{- $running := dig "data" "delegation.conf" "" (lookup "v1" "ConfigMap" .Release.Namespace "moorage-delegation") }}
+{{- range $line := regexFindAll "(?m)^(cascade_app_cred = true|audit_retention_days = [0-9]+)$" $running -1 }}
+{{- $option := splitList " = " $line }}
+{{- if not (hasKey ($config.delegation | default dict) (first $option)) }}
+{{- $_ := set $fixed.delegation (first $option) (last $option) }}
 {{- end }}
 {{- end }}
 {{- range $section, $options := mergeOverwrite $config $fixed }}
@@ -22,27 +27,6 @@
 {{- /* toJson keeps a large number out of exponent notation. */}}
 {{ $name }} = {{ if kindIs "slice" $value }}{{ join ", " $value }}{{ else if kindIs "string" $value }}{{ $value }}{{ else }}{{ toJson $value }}{{ end }}
 {{- end }}
-{{- end }}
-{{- end }}
-
-{{- /*
-The default of an option, given the context, its name and its value for a new service. An existing service keeps
-its value, so that an upgrade deletes no audit events, and changes neither tokens nor when grants are disabled.
-*/}}
-{{- define "moorage.delegation.default" -}}
-{{- $root := index . 0 }}
-{{- $current := lookup "v1" "ConfigMap" $root.Release.Namespace "moorage-delegation" }}
-{{- if $current }}
-{{- regexFind (printf "(?m)^%s = ([0-9]+|true)$" (index . 1)) (dig "data" "delegation.conf" "" $current) | regexFind "[^ ]+$" }}
-{{- else if include "moorage.delegation.new" $root }}
-{{- index . 2 }}
-{{- end }}
-{{- end }}
-
-{{- /* Not empty if no earlier service left data. Without a cluster to ask, as in `helm template`, that is unknown. */}}
-{{- define "moorage.delegation.new" -}}
-{{- if lookup "v1" "ConfigMap" .Release.Namespace "" }}
-{{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-moorage-delegation-0") }}new{{ end }}
 {{- end }}
 {{- end }}
 

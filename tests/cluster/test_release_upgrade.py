@@ -124,7 +124,7 @@ def test_tokens_grants_and_revocations_survive_an_upgrade(
     assert delegation.redeem(pod["status"]["podIP"], revoked)["error"] == "invalid_grant"
     assert "service_grant.create" in delegation.command(pod, "audit", "--grant", revoked)
 
-    # The service keeps the defaults of its release, because newer ones would delete audit events and disable grants.
+    # The chart keeps the lines that its earlier release wrote, and adds none that would delete events or disable grants.
     config = configparser.ConfigParser()
     config.read_string(cluster.get(SYSTEM, "configmap/moorage-delegation")["data"]["delegation.conf"])
     assert config.getint("delegation", "audit_retention_days", fallback=0) == retention_days

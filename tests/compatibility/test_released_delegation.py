@@ -2,13 +2,14 @@
 
 import gzip
 import json
+import time
 
 import pytest
 from click.testing import CliRunner
 from tests.compatibility.archives import unpack
 from tests.compatibility.releases import RELEASES
 from tests.delegation.harness import configure, running_service, spiffe_id
-from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
+from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 
 from moorage.cli.delegation import command
 from moorage.core.errors import RefusedError
@@ -16,6 +17,8 @@ from moorage.delegation.backup import restore_backup
 from moorage.delegation.config import load_config
 from moorage.delegation.ec2.credentials import access_keys, redeem_credential
 from moorage.delegation.grants.lifecycle import disable_client_grants
+from moorage.delegation.maintenance import maintain
+from moorage.delegation.protections import missing_protections
 from moorage.delegation.store.base import closing_store
 from moorage.delegation.store.opening import open_store
 
@@ -53,7 +56,9 @@ async def assert_serves(service, expected, *changed):
     grants = (await service.request("GET", "/v4/service-grants", token="system"))["service_grants"]
     added = {"paused_reason", "grantee_name", "grantor_name", "project_name"} - expected["grants"][0].keys()
     assert without(grants, "links", *added, *changed) == without(expected["grants"], "links", *changed)
-    assert (await service.admin("GET", "clients"))["oauth2_clients"] == expected["clients"]
+    clients = (await service.admin("GET", "clients"))["oauth2_clients"]
+    assert without(clients, "unlimited_roles") == without(expected["clients"], "unlimited_roles")
+    assert {client["provider_id"] for client in clients if client["unlimited_roles"]} == {"suspended", "magnum"}
 
     grant_ids = dict(expected["grant_ids"])
     if limited := grant_ids.pop("limited", None):  # limits began with 0.6.0
@@ -79,8 +84,46 @@ async def assert_serves(service, expected, *changed):
     assert await redeem_credential(service.ctx, {"access": access}, lambda _request, stored, _now: stored == secret)
 
 
-def test_the_configuration_keeps_its_behavior(config):
-    assert (config.delegation.ec2_credentials, config.delegation.cascade_app_cred) == (True, False)
+def test_the_configuration_is_accepted(config):
+    assert config.delegation.ec2_credentials
+
+
+@pytest.mark.parametrize("directory", ["0.2.0", RELEASES[-1]], indirect=True)
+async def test_an_upgrade_deletes_no_audit_file(directory, time_machine):
+    before = {path: path.read_bytes() for path in (directory / "audit").glob("*.jsonl")}
+    time_machine.move_to(time.time() + 400 * 86400, tick=True)
+
+    async with start(directory) as service:
+        await maintain(service.ctx)
+        warnings = [warning async for warning in missing_protections(service.ctx)]
+
+    assert before
+    assert {path: path.read_bytes() for path in before} == before
+    assert "delegation.audit_retention_days" in [warning.partition(":")[0] for warning in warnings]
+
+
+@pytest.mark.parametrize("directory", ["0.8.0"], indirect=True)
+async def test_a_client_keeps_admin_until_its_ceiling_is_set(directory):
+    admin = static_user("root")
+
+    async def is_reported():
+        return any([warning.startswith("client default/suspended:") async for warning in missing_protections(ctx)])
+
+    async with start(directory) as service:
+        ctx = service.ctx
+        ctx.keystone.live = {"admin", "member"}
+        service.client_ids["suspended"] = (await service.update("suspended", enabled=True))["oauth2_client"][
+            "client_id"
+        ]
+        await service.set_policy("suspended", max_grants_per_project=5)
+        grant = await service.grant(admin, "suspended")
+        issued = await service.redeem(grant, svid=spiffe_id("suspended"))
+        assert (issued["scope"], await is_reported()) == ("admin member", True)
+
+        await service.set_policy("suspended", max_role_ids=[])
+
+        assert (await service.redeem(grant, svid=spiffe_id("suspended")))["scope"] == "member"
+        assert ((await service.introspect(issued.token))["scope"], await is_reported()) == ("member", False)
 
 
 async def test_the_store_is_intact(directory, config, expected):

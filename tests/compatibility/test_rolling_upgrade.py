@@ -5,7 +5,6 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 from contextlib import AsyncExitStack, ExitStack
 from itertools import permutations
 from pathlib import Path
@@ -13,7 +12,8 @@ from types import SimpleNamespace
 
 import aiohttp
 import pytest
-from tests.compatibility.releases import COMMITS, RELEASES
+from tests.compatibility.checkouts import COMMAND, ROOT, check_out, python
+from tests.compatibility.releases import RELEASES
 from tests.delegation.harness import Service, configure
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness as workloads
@@ -21,8 +21,6 @@ from tests.real.etcd import etcd
 from tests.real.process import Command, running
 
 pytestmark = pytest.mark.acceptance
-ROOT = Path(__file__).parents[2]
-COMMAND = Path(sys.executable).with_name("moorage")
 ALICE = static_user("alice")
 releases_without_workloads = pytest.mark.parametrize("earlier", ["0.2.0", "0.3.0"], indirect=True)
 
@@ -55,16 +53,9 @@ class Node(Service):
         return subprocess.check_output(argv, text=True)
 
 
-def python(release, *arguments):
-    return ["env", "-C", str(release), f"PYTHONPATH={release}/src:{release}", sys.executable, *map(str, arguments)]
-
-
 @pytest.fixture(params=RELEASES[1:])  # 0.1.0 had no delegation service
 def earlier(request, tmp_path):
-    (tmp_path / "release").mkdir()
-    source = subprocess.check_output(["git", "archive", COMMITS[request.param], "src", "tests"], cwd=ROOT)
-    subprocess.run(["tar", "-x"], input=source, cwd=tmp_path / "release", check=True)
-    return tmp_path / "release"
+    return check_out(request.param, tmp_path / "release")
 
 
 @pytest.fixture

@@ -39,12 +39,18 @@ async def proxy(cloud):
 
 
 @pytest.fixture
-async def start(cloud, proxy, tmp_path):
+def grace_period():
+    """The default, unless a test is marked `without_grace`."""
+
+
+@pytest.fixture
+async def start(cloud, proxy, tmp_path, grace_period):
     """Start a service behind `proxy`, with these configuration sections and the client `heat`."""
     async with AsyncExitStack() as stack:
 
         async def start(**sections):
             sections["keystone"] = {"auth_url": proxy.url, **sections.get("keystone", {})}
+            sections["delegation"] = {"grace_period": grace_period, **sections.get("delegation", {})}
             service = await stack.enter_async_context(running_service(cloud, tmp_path / "service", **sections))
             if not await service.ctx.clients.all():
                 assert (await service.register())["oauth2_client"]

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import aiohttp
+import pytest
 from aiohttp import web
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
@@ -23,6 +24,8 @@ from moorage.delegation.tokens.request import ACCESS_TOKEN, JWT_BEARER, KEYSTONE
 
 TRUST_DOMAIN = "cloud.test"
 HEAT = f"spiffe://{TRUST_DOMAIN}/service/heat"
+without_grace = pytest.mark.parametrize("grace_period", [0], ids=["no grace"])
+"""Marks a test in which the first request after a loss of access disables the grant."""
 
 
 def spiffe_id(name):
@@ -96,6 +99,10 @@ class Service:
         if response.status == 201:
             self.client_ids[name] = response["oauth2_client"]["client_id"]
         return response
+
+    def labels(self, name="heat"):
+        """The labels that follow the roles in a client's tokens."""
+        return ["actor:service", f"actor:service:{self.client_ids[name]}"]
 
     async def update(self, name="heat", token=None, **fields):
         return await self.admin("PUT", f"clients/{name}", {"oauth2_client": fields}, token=token)

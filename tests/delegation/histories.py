@@ -6,6 +6,7 @@ from tests.delegation.harness import HEAT
 from tests.delegation.static_keystone import ROLES, SERVICE_TYPES, STATIC_CLOUD, StaticKeystone, static_user
 from tests.delegation.trusts import as_grant, as_trust_id, running_with_trusts
 
+UNPRIVILEGED = set(ROLES) - {"admin"}
 IMPLIES = {"admin": {"member", "reader"}, "member": {"reader"}}
 STEPS = {
     "roles": 2, "ceiling": 1, "rotate": 1, "create": 3, "delete": 1, "redeem": 6, "exchange": 2, "renew": 5,
@@ -32,8 +33,8 @@ async def run_history(directory, seed):
         assert response.status in (200, 400, 403)
         if response.status == 200:
             claims = response.claims
-            roles = set(claims["openstack_context"]["roles"])
-            assert set() < roles <= allowed & keystone.live & set(ceiling or ROLES) & set(scope or ROLES)
+            roles = set(claims["openstack_context"]["roles"]) - set(service.labels())
+            assert set() < roles <= allowed & keystone.live & set(ceiling or UNPRIVILEGED) & set(scope or ROLES)
             assert reach(claims) <= set(audience) & set(wanted or SERVICE_TYPES)
             assert claims["act"] == {"client_id": service.client_ids["heat"], "sub_type": "spiffe", "sub": HEAT}
             assert (claims["sub"], claims["openstack_context"]["project_id"]) == (user.id, user.project_id)
@@ -46,8 +47,8 @@ async def run_history(directory, seed):
         assert (response.status, redeemed.status) in ((201, 200), (401, 400), (401, 403))
         if response.status == 201:
             token = response["token"]
-            roles = {role["name"] for role in token["roles"]}
-            assert set(redeemed["scope"].split()) == roles <= allowed & keystone.live & set(ceiling or ROLES)
+            roles = {role["name"] for role in token["roles"]} - set(service.labels())
+            assert set(redeemed["scope"].split()) == roles <= allowed & keystone.live & set(ceiling or UNPRIVILEGED)
             assert token["OS-DELEGATION"]["actor"]["spiffe_id"] == HEAT
             assert (token["user"]["id"], token["project"]["id"]) == (user.id, user.project_id)
         return redeemed
@@ -55,7 +56,8 @@ async def run_history(directory, seed):
     def remember(grant, held):
         grants.append((grant, held.union(*(IMPLIES.get(role, ()) for role in held))))
 
-    async with running_with_trusts(STATIC_CLOUD, directory, "trustee", "heat", facts=keystone) as trusts:
+    options = {"facts": keystone, "delegation": {"grace_period": 0}}  # so that histories have disabled grants
+    async with running_with_trusts(STATIC_CLOUD, directory, "trustee", "heat", **options) as trusts:
         service = trusts.service
         for step in rng.choices(list(STEPS), weights=STEPS.values(), k=200):
             grant, allowed = rng.choice(grants[-4:] or [(None, None)])
@@ -74,7 +76,7 @@ async def run_history(directory, seed):
                     remember(created["service_grant"], set(roles or ROLES) & keystone.live)
             elif step == "create_trust":
                 roles = set(some(ROLES, 0.5) or ["member"])
-                created, capped = await trusts.create(user, *sorted(roles)), roles & set(ceiling or ROLES)
+                created, capped = await trusts.create(user, *sorted(roles)), roles & set(ceiling or UNPRIVILEGED)
                 assert created.status == (201 if capped and roles <= keystone.live else 403)
                 if created.status == 201:
                     assert {role["name"] for role in created["trust"]["roles"]} == capped
@@ -100,6 +102,6 @@ async def run_history(directory, seed):
             elif step == "introspect" and token and (result := await service.introspect(token.token))["active"]:
                 assert result["act"] == token.claims["act"]
                 assert set(result["scope"].split()) <= set(token["scope"].split()) & keystone.live & set(
-                    ceiling or ROLES
+                    ceiling or UNPRIVILEGED
                 )
     return len(issued)

@@ -35,6 +35,8 @@ OPTIONS = {
     "workloads": {**workloads.CEILING, "login_rate_limit_burst_size": 10_000},
 }
 """Rate limits do not replenish while a test has frozen the clock."""
+NO_GRACE = {"grace_period": 0}
+"""A lost role is then a revocation at once."""
 
 
 class Nodes:
@@ -44,7 +46,9 @@ class Nodes:
         self.directory = directory
         self.database = directory / "delegation.db"
         self.configs = {
-            name: configure(directory, STATIC_CLOUD.url, delegation={"audit_directory": name}, **OPTIONS, **sections)
+            name: configure(
+                directory, STATIC_CLOUD.url, delegation={"audit_directory": name, **NO_GRACE}, **OPTIONS, **sections
+            )
             for name in "sab"
         }
         self.running = {}

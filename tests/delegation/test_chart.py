@@ -1,25 +1,29 @@
-"""The chart's defaults that depend on what the cluster already holds."""
+"""The chart's delegation.conf, with and without a cluster to ask."""
 
 import subprocess
 
 import click
 import pytest
 import yaml
+from tests.delegation.harness import running_service
 from tests.real.embedded import embedded
 from tests.real.glance import ROOT
 from tests.real.kubernetes import BIN, built
 
 from moorage.cli.delegation.backup import restore
+from moorage.delegation.audit.retention_period import retention_days
 from moorage.delegation.config import load_config
+from moorage.delegation.config_file import parse_sections
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.resources import CONFIG_MAPS, NAMESPACES, PVCS
+from moorage.kube.resources import CONFIG_MAPS, NAMESPACES
 
 pytestmark = pytest.mark.conformance
 HELM = BIN.parents[1] / "helm-3.19.0" / "bin" / "helm"
 NAMESPACE = "moorage-system"
 ON, OFF = "cascade_app_cred = true", "cascade_app_cred = false"
 RETENTION = "audit_retention_days"
+PROTECTIONS = ("actor_labels", RETENTION, "cascade_app_cred", "grace_period")
 CONFIG = {
     "oauth2": {"public_endpoint": "http://127.0.0.1:8443", "internal_endpoint": "https://127.0.0.1:8444"},
     "keystone": {"auth_url": "http://127.0.0.1:5000/v3"},
@@ -110,54 +114,39 @@ def test_workloads_need_no_spiffe(tmp_path):
     assert loaded.listed_issuer("https://gitlab.com").max_token_lifetime == 7200
 
 
-def test_a_new_service_has_it_on(render):
-    assert (render(), render(cascade_app_cred=False)) == (ON, OFF)
+def test_the_chart_leaves_every_protection_to_the_defaults(render):
+    for dry_run in ("server", "client"):
+        assert [render(dry_run, option) for option in PROTECTIONS] == [None] * len(PROTECTIONS)
+
+    assert render("client", cascade_app_cred=False) == OFF
 
 
-def test_rendering_without_a_cluster_leaves_it_unset(render):
-    assert (render("client"), render("client", cascade_app_cred=True)) == (None, ON)
+async def test_a_rendered_service_has_the_protections(tmp_path, cloud, alice):
+    """Serve the file that Argo CD would deploy, with the addresses and paths of this test."""
+    [files] = [
+        obj["data"] for obj in render_offline(tmp_path, config=CONFIG) if "delegation.conf" in obj.get("data", {})
+    ]
+    options = parse_sections(files["delegation.conf"], "rendered")["delegation"] | {"audit_directory": "audit"}
+
+    async with running_service(cloud, tmp_path / "service", delegation=options) as service:
+        await service.register()
+        credential_id, token = alice.application_credential(unrestricted=True)
+        grant = await service.grant(alice, token=token)
+        assert "actor:service" in (await service.redeem(grant)).claims["openstack_context"]["roles"]
+
+        cloud.call("DELETE", f"/users/{alice.id}/application_credentials/{credential_id}")
+
+        assert (await service.redeem(grant)).error == (403, "grant_disabled")
+        assert retention_days(service.ctx.config.delegation) == 90
 
 
 @pytest.mark.parametrize(("line", "expected"), [("", None), (OFF, None), (ON, ON)])
-async def test_an_upgrade_keeps_it(create, render, line, expected):
+async def test_an_upgrade_keeps_the_cascade_of_existing_grants(create, render, line, expected):
     await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line}\n[keystone]\n"})
     assert (render(), render(cascade_app_cred=True), render(cascade_app_cred=False)) == (expected, ON, OFF)
-
-
-async def test_a_reinstallation_on_a_kept_claim_leaves_it_unset(create, render):
-    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
-    await create(PVCS, "data-moorage-delegation-0", spec=spec)
-    assert render() is render(option=RETENTION) is None
-
-
-def test_only_a_new_service_gets_a_retention(render):
-    assert render(option=RETENTION) == f"{RETENTION} = 90"
-    assert render(option=RETENTION, audit_retention_days=0) == f"{RETENTION} = 0"
-    assert render("client", RETENTION) is None
 
 
 @pytest.mark.parametrize("line", [None, f"{RETENTION} = 0", f"{RETENTION} = 365"])
 async def test_an_upgrade_keeps_the_retention(create, render, line):
     await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
     assert render(option=RETENTION) == line
-
-
-def test_a_new_service_gets_a_grace_period(render):
-    assert render(option="grace_period") == "grace_period = 3600"
-    assert render(option="grace_period", grace_period=0) == "grace_period = 0"
-
-
-@pytest.mark.parametrize("line", [None, "grace_period = 0", "grace_period = 3600"])
-async def test_an_upgrade_keeps_the_grace_period(create, render, line):
-    await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
-    assert render(option="grace_period") == line
-
-
-def test_a_new_service_gets_labels(render):
-    assert render(option="actor_labels") == "actor_labels = true"
-
-
-@pytest.mark.parametrize("line", [None, "actor_labels = true"])
-async def test_an_upgrade_keeps_the_labels_setting(create, render, line):
-    await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
-    assert render(option="actor_labels") == line

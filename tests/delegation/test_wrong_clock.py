@@ -20,6 +20,7 @@ from moorage.delegation.grants.lifecycle import granted_access, is_orphaned, rec
 from moorage.delegation.identity.account import Account
 from moorage.delegation.maintenance import maintain
 from moorage.delegation.models import utcnow
+from moorage.delegation.roles import NO_CEILING
 from moorage.delegation.store.base import Transaction
 from moorage.delegation.tokens.chain_revocations import revoked_until
 from moorage.delegation.tokens.signing import verify
@@ -153,7 +154,7 @@ async def test_a_wrong_node_judges_no_grant_or_signature(node, set_clock):
 
     set_clock(600)
     for step in (
-        lambda: granted_access(ctx, grant, ()),
+        lambda: granted_access(ctx, grant, NO_CEILING),
         lambda: is_orphaned(ctx, grant),
         lambda: recheck(ctx),
         lambda: redeem_credential(ctx, {"access": access}, lambda *_: False),

@@ -31,7 +31,6 @@ HARMLESS = {
     "Delete the administrator's Secret from the file": "the starter's placeholder",
     "Delete the starter's Secret": "the starter's placeholder",
     "The Secrets are not part of the release": "the export writes them again",
-    "Delete the resource before its Secret": "it gives an order, not a reason to delete",
     "Do not delete and recreate the Secret": "it warns against the deletion",
 }
 """Advice that needs no precaution, by a part of its text, with the reason."""

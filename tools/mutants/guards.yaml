@@ -284,6 +284,20 @@ moorage/delegation/store/archive.py:
 # A grant's rules and limits
 moorage/delegation/grants/rules.py:
   tests: [tests/delegation/tokens/test_grant_rules.py]
+moorage/delegation/workloads/rules.py:
+  tests: [tests/delegation/workloads/test_issuers.py]
+  functions: [accepts_any_ref]
+moorage/delegation/audit/retention_period.py:
+  tests: [tests/delegation/audit/test_retention.py]
+moorage/delegation/migrations.py:
+  tests: [tests/delegation/test_migrations.py]
+moorage/delegation/controller/omissions.py:
+  tests: [tests/delegation/controller/test_defaults.py]
+moorage/delegation/controller/deletion.py:
+  tests: [tests/delegation/controller/test_defaults.py]
+moorage/delegation/controller/decide.py:
+  tests: [tests/delegation/controller/test_defaults.py]
+  functions: [_finalize, _is_adopted, _is_inherited]
 moorage/delegation/grants/limits.py:
   tests: [tests/delegation/tokens/test_redemption_rules.py]
 moorage/delegation/grants/inheritance.py:

@@ -20,7 +20,15 @@ from moorage.core.printable import printable
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
-_KINDS = ("KeystoneIdentityBackend", "Keystone", "Cinder", "CinderBackend", "CinderBackupBackend", "PocketIDInstance")
+_KINDS = (
+    "KeystoneIdentityBackend",
+    "Keystone",
+    "Cinder",
+    "CinderBackend",
+    "CinderBackupBackend",
+    "PocketIDInstance",
+    "DelegatableService",
+)
 
 
 @click.command("force-rollout")

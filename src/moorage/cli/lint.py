@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import click
 
 from moorage.cli import completers
@@ -14,6 +16,9 @@ from moorage.cli.output import check_summary, print_json
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
+if TYPE_CHECKING:
+    from moorage.runtime.manifests.offline import Finding
+
 
 @click.command("lint")
 @optional_paths_argument
@@ -25,7 +30,11 @@ from moorage.core.printable import printable
     shell_complete=completers.paths,
 )
 @click.option("--prune", is_flag=True, help="Warn about objects that are only in --old, which a sync would delete.")
-@click.option("--upgrade", is_flag=True, help="Also list the lines to write before you upgrade to this release.")
+@click.option(
+    "--upgrade",
+    is_flag=True,
+    help="Also list the lines to write before you upgrade to this release, in manifests and in delegation.conf.",
+)
 @click.option("--strict", is_flag=True, help="Treat warnings as errors.")
 @output_option
 def command(
@@ -46,7 +55,6 @@ def command(
     Example:  moorage lint manifests/
     """
     from moorage.app.offline.lint import lint_files
-    from moorage.runtime.manifests.lines import line_of
     from moorage.runtime.manifests.offline import unreadable
 
     if prune and not old:
@@ -64,14 +72,22 @@ def command(
         for note in result.notes:
             click.echo(printable(str(note)), err=True)
         for finding in result.findings:
-            name = finding.name if finding.kind == "Namespace" else f"{finding.namespace}/{finding.name}"
-            line = line_of(finding.file, finding.document, finding.path)
-            place = f"{finding.file}:{line}" if line else f"{finding.file}: document {finding.document}"
-            where = f"{place}: {finding.kind} {name}"
-            click.echo(printable(f"{where}: {finding.severity}: {finding.message}"))
+            click.echo(printable(f"{_where(finding)}: {finding.severity}: {finding.message}"))
         errors = sum(1 for finding in result.findings if finding.severity == "error")
         warnings = len(result.findings) - errors
         click.echo(check_summary(result.objects, errors, warnings))
         if not result.objects:
             click.echo("nothing was checked: there is no object of Moorage's kinds in the input", err=True)
     raise click.exceptions.Exit(0 if result.valid(strict=strict) and (result.objects or not strict) else 1)
+
+
+def _where(finding: Finding) -> str:
+    from moorage.runtime.manifests.lines import line_of
+
+    if not finding.kind:  # a configuration file
+        return finding.file
+
+    name = finding.name if finding.kind == "Namespace" else f"{finding.namespace}/{finding.name}"
+    line = line_of(finding.file, finding.document, finding.path)
+    place = f"{finding.file}:{line}" if line else f"{finding.file}: document {finding.document}"
+    return f"{place}: {finding.kind} {name}"

@@ -17,13 +17,13 @@ from moorage.files import create_directory, write_atomic
 from .audit.checkpoint import Checkpoint
 from .audit.store_identity import new_store_id
 from .config import Config, load_config
+from .config_file import CONFIG_NAME
 from .master_key import FINGERPRINT_KEY, MasterKey, generate_master_key
 from .spiffe.dev import DevAuthority
 from .store.base import Transaction
 from .store.deferred import is_outage
 from .store.opening import open_store
 
-CONFIG_NAME: Final = "delegation.conf"
 DEV_DIRECTORY: Final = "dev"
 DEV_SERVICES: Final = ("heat", "glance")
 

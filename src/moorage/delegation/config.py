@@ -26,14 +26,14 @@ from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_t
 
 from .config_file import read_sections
 from .errors import describe
-from .models import SERVICE_TYPE_PATTERN
+from .models import PRIVILEGED_ROLES, SERVICE_TYPE_PATTERN
 from .spiffe.ids import TRUST_DOMAIN, parse_pattern
 
 MAX_TOKEN_LIFETIME: Final = 3600
 MAX_CLOCK_SKEW: Final = 60
 DEFAULT_WORKLOAD_TOKEN_LIFETIME: Final = 3600
+DEFAULT_AUDIT_RETENTION_DAYS: Final = 90
 SPIFFE_ISSUER_NAME: Final = "spiffe"
-_PRIVILEGED_ROLES: Final = ("admin", "service")
 _TRUST_SERVICE: Final = re.compile(rf"({SERVICE_TYPE_PATTERN}):([0-9a-f-]{{36}}):([!-~]{{1,255}})")
 
 
@@ -84,7 +84,7 @@ def _https_url(value: str) -> str:
 
 
 def _unprivileged(roles: tuple[str, ...]) -> tuple[str, ...]:
-    if privileged := [name for name in roles if name.lower() in _PRIVILEGED_ROLES]:
+    if privileged := [name for name in roles if name.lower() in PRIVILEGED_ROLES]:
         raise ValueError(f"must not contain {privileged[0]}, which reaches beyond one project; remove it")
     return roles
 
@@ -167,31 +167,33 @@ class DelegationOptions(Section):
     """Enabled grants that one user may give to other users."""
     allow_foreign_domain_target: bool = True
     """Allow delegation on a project outside the user's own domain."""
-    grace_period: Annotated[int, Field(ge=0, le=30 * 86400)] = 0
+    grace_period: Annotated[int, Field(ge=0, le=30 * 86400)] = 3600
     """Seconds for which a grant is only paused after its user loses their roles, is disabled or is deleted, or its
-    project is deleted. Requests are refused meanwhile. 0 disables the grant at once. New installations set 3600."""
+    project is deleted. Requests are refused meanwhile. 0 disables the grant at once."""
     disable_on_grantor_disable: Literal["mark", "check_only"] = "mark"
     """`mark` disables a suspended user's grants after `grace_period`; `check_only` only pauses them."""
     app_cred_grantors: bool = True
     """Allow unrestricted application credentials to create grants."""
-    cascade_app_cred: bool = False
-    """Disable a grant once the application credential that created it is deleted. New installations turn this on."""
+    cascade_app_cred: bool = True
+    """Disable a grant once the application credential that created it is deleted. The default spares the grants that
+    were created without this protection. Writing `true` covers them too."""
     human_grantees: bool = False
     """Allow grants to other users."""
     cross_domain_human_grantees: bool = False
     """Allow grants to users of other domains."""
     ec2_credentials: bool = False
     """Allow services to create EC2 credentials under a grant."""
-    actor_labels: bool = False
+    actor_labels: bool = True
     """Add labels such as `actor:workload` to each token's roles, for the APIs' policies. Keystone roles named `actor:*`
-    are then never delegated. New installations turn this on."""
+    are then never delegated."""
     audit_directory: LocalPath = Path("audit")
     """Directory of this node's audit log."""
     audit_mode: Literal["durable", "best_effort"] = "durable"
     """`best_effort` issues tokens without waiting for the audit log. Changes always wait for it."""
-    audit_retention_days: Annotated[int, Field(ge=0, le=36500)] = 0
+    audit_retention_days: Annotated[int, Field(ge=0, le=36500)] = DEFAULT_AUDIT_RETENTION_DAYS
     """Compress the audit files of past days, and delete them after this many days. Older backups can then no longer be
-    restored safely. 0 leaves all files as they are. New installations set 90."""
+    restored safely. 0 leaves all files as they are. The default never shortens the time for which an existing
+    audit directory keeps its files."""
     audit_stdout: bool = False
     """Also write each audit event to standard output, for a log collector."""
     purge_disabled_after_days: Annotated[int, Field(ge=1, le=36500)] = 30
@@ -200,6 +202,9 @@ class DelegationOptions(Section):
     """Grants checked for a deleted user or project about every 45 seconds, by all nodes together. 0 turns this off."""
     resolver_spiffe_ids: Annotated[tuple[Pattern, ...], _COMMA_SEPARATED] = ()
     """SPIFFE IDs or patterns that may read any grant by ID."""
+
+    def is_written(self, option: str) -> bool:
+        return option in self.model_fields_set
 
 
 class OsTrustOptions(Section):
@@ -257,7 +262,8 @@ class WorkloadIssuer(Section):
     """An issuer whose keys the service fetches. Users name it as `NAME` in their grants."""
 
     preset: Literal["github", "gitlab"] | None = None
-    """Supplies `url` and `jwks_uri`, and makes every grant name the numeric IDs of a repository and of its owner."""
+    """Supplies `url` and `jwks_uri`. Every grant must then name the numeric IDs of a repository and of its owner, and a
+    new one also a branch or tag, unless it sets `any_ref`."""
     url: HttpsUrl
     """The `iss` of its tokens. A preset supplies it, so then set it only for a server of your own."""
     jwks_uri: HttpsUrl

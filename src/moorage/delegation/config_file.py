@@ -11,13 +11,18 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited_text
 
+CONFIG_NAME: Final = "delegation.conf"
 _QUOTED_OPTION: Final = re.compile(r"""(?P<option>\s*\w+\s*[=:]\s*(["']).*?\2)(\s+[#;].*)?""")
 _HEADER: Final = re.compile(r"\[.+\]")
 
 
 def read_sections(path: Path) -> dict[str, dict[str, str]]:
+    return parse_sections(_text_of(path), str(path))
+
+
+def parse_sections(text: str, path: str) -> dict[str, dict[str, str]]:
     """Return the options that have a value. A section may be repeated, but an option may not."""
-    lines = [_strip_comment(line) for line in _text_of(path).split("\n")]
+    lines = [_strip_comment(line) for line in text.split("\n")]
     starts = [number for number, line in enumerate(lines) if _HEADER.match(line)]
 
     sections: dict[str, dict[str, str]] = {}
@@ -48,7 +53,7 @@ def _text_of(path: Path) -> str:
         raise InputError(str(path), "is not UTF-8 text", "Save it as UTF-8") from None
 
 
-def _parse(path: Path, lines: list[str], offset: int) -> configparser.ConfigParser:
+def _parse(path: str, lines: list[str], offset: int) -> configparser.ConfigParser:
     parser = configparser.ConfigParser(interpolation=None, default_section="")
     try:
         parser.read_file(lines)

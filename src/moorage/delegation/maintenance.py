@@ -10,6 +10,7 @@ import structlog
 from .api.application import report_failure
 from .audit.nodes import register_node
 from .audit.retention import apply_retention
+from .audit.retention_period import record_written_period, retention_days
 from .clock import ClockWatch
 from .context import Context
 from .ec2.credentials import purge_orphans
@@ -88,8 +89,10 @@ async def _finish_client_deletions(ctx: Context) -> None:
 
 async def _apply_audit_retention(ctx: Context) -> None:
     options = ctx.config.delegation
-    if options.audit_retention_days:
+    await asyncio.to_thread(record_written_period, options)
+
+    if days := retention_days(options):
         try:
-            await asyncio.to_thread(apply_retention, options.audit_directory, options.audit_retention_days, utcnow())
+            await asyncio.to_thread(apply_retention, options.audit_directory, days, utcnow())
         except OSError as error:
             raise Unavailable("the audit log", f"retention failed: {error}") from None

@@ -9,6 +9,8 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validat
 
 ID_PATTERN: Final = r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}"
 SERVICE_TYPE_PATTERN: Final = r"[a-z0-9][a-z0-9_-]{0,63}"
+PRIVILEGED_ROLES: Final = ("admin", "service")
+"""Many APIs treat these roles as cloud-wide, whatever the project of the token."""
 
 
 def _printable(text: str) -> str:

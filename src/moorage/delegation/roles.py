@@ -4,16 +4,31 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable
-from typing import Final
+from typing import Final, NamedTuple
 
 from .errors import ApiError, invalid_request
 from .identity.models import ImpliedRoles, Roles
-from .models import RoleReference
+from .models import PRIVILEGED_ROLES, RoleReference
 
 LABEL_PREFIX: Final = "actor:"
 """Starts the ID and the name of a label, which names the actor among a token's roles and confers nothing."""
 _API_SCOPE: Final = "openstack:api"
 """The scope that clients of keystone-rs send. It narrows nothing."""
+
+
+class Ceiling(NamedTuple):
+    """The roles that a grantee may hold: those that are listed, or without a list all but the privileged ones."""
+
+    role_ids: Collection[str] = ()
+    unlimited: bool = False
+
+    def allows(self, role_id: str, role_name: str) -> bool:
+        if self.role_ids:
+            return role_id in self.role_ids
+        return self.unlimited or role_name.lower() not in PRIVILEGED_ROLES
+
+
+NO_CEILING: Final = Ceiling(unlimited=True)
 
 
 def expand(role_ids: Iterable[str], implied: ImpliedRoles) -> set[str]:
@@ -27,9 +42,9 @@ def expand(role_ids: Iterable[str], implied: ImpliedRoles) -> set[str]:
     return found
 
 
-def effective_roles(delegated: Collection[str], live: Roles, ceiling: Collection[str]) -> Roles:
-    """Intersect the delegated role IDs with the live roles and the client's ceiling, if it has one."""
-    return {id: name for id, name in live.items() if id in delegated and (not ceiling or id in ceiling)}
+def effective_roles(delegated: Collection[str], live: Roles, ceiling: Ceiling = NO_CEILING) -> Roles:
+    """Intersect the delegated role IDs with the live roles and the grantee's ceiling."""
+    return {id: name for id, name in live.items() if id in delegated and ceiling.allows(id, name)}
 
 
 def imitates_label(role_name: str) -> bool:

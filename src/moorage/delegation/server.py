@@ -31,7 +31,7 @@ from .identity.account import Account, check_account
 from .identity.caller import AuthType, Caller
 from .identity.login_wait import LoginWait
 from .maintenance import maintain_periodically
-from .roles import imitates_label
+from .protections import missing_protections
 from .spiffe.tls import ServerTls
 from .store.deferred import remember_settings
 from .workloads.checks import check_workloads
@@ -145,13 +145,8 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
         await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
         passed("policy")
 
-        if config.delegation.actor_labels:
-            for role in await ctx.keystone.roles():
-                if imitates_label(role.name):
-                    warn(
-                        f"delegation.actor_labels: Keystone has a role named {role.name!r}. It is never delegated, and"
-                        " policies take its holders for that actor. Rename it"
-                    )
+        async for warning in missing_protections(ctx):
+            warn(warning)
 
         if config.workloads.enabled:
             async for warning in check_workloads(ctx):

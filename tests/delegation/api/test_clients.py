@@ -93,6 +93,7 @@ async def test_users_see_only_names_and_ceilings_of_usable_services(service, clo
     assert set(listed[0]) == {
         *("client_id", "display_name", "service_grants", "on_behalf_of", "cross_domain"),
         *("max_role_ids", "max_grant_lifetime", "max_operation_lifetime", "max_grants_per_project"),
+        "unlimited_roles",
     }
     assert (await service.request("GET", "/v4/delegatable-services")).status == 401
 

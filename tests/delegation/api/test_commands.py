@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import subprocess
 import sys
 
@@ -53,7 +54,10 @@ async def test_a_workloads_grants_follow_keystone_and_appear_in_commands(start, 
     grants = [await workloads.grant(node, user, cluster.grantee()) for user in (first, second, second)]
 
     token = (await workloads.log_in(node, first.project_id, cluster))["token"]
-    assert (token["user"]["id"], [role["name"] for role in token["roles"]]) == (first.id, ["member", "reader"])
+    assert (token["user"]["id"], [role["name"] for role in token["roles"]]) == (
+        first.id,
+        ["member", "reader", "actor:workload"],
+    )
     cloud.call("DELETE", f"/users/{first.id}")
     assert (await workloads.log_in(node, first.project_id, cluster))["token"]["user"]["id"] == second.id
 
@@ -88,7 +92,9 @@ async def test_clients_grants_keys_and_audit(service, alice, run):
     with pytest.raises(RefusedError, match="system-scoped"):
         await run("key rotate", alice)
     assert (await run("key rotate -o json"))["kid"] in await run("key list")
-    staged = (await run("key rotate --emergency -o json"))["emergency"]
+    for flags, withdraws in {"--keep-previous": False, "--revoke-jti stolen": False, "": True}.items():
+        staged = (await run(f"key rotate --emergency {flags} -o json"))["emergency"]
+        assert staged["withdraw_previous"] == withdraws
     with pytest.raises(RefusedError, match="another administrator"):
         await run(f"key confirm {staged['rotation_id']}")
     await run("client delete aodh --yes")
@@ -129,9 +135,9 @@ async def test_a_new_configuration_revokes_the_grants_of_a_deleted_credential(st
     flags += " --project-name service" if scope == "project" else ""
     await asyncio.to_thread(invoke, f"init {directory} --dev {flags}")
     config = load_config(directory / "delegation.conf")
-    assert config.delegation.actor_labels
+    assert not config.delegation.model_fields_set, "init must write no protection that another file would lack"
     keystone = config.keystone.model_dump(include={"username", "project_name"})
-    service = await start(keystone=keystone, delegation=config.delegation.model_dump(include={"cascade_app_cred"}))
+    service = await start(keystone=keystone)
     id, token = alice.application_credential(unrestricted=True)
     grant, unrelated = await service.grant(alice, token=token), await service.grant(alice)
     issued = (await service.redeem(grant)).token
@@ -141,13 +147,12 @@ async def test_a_new_configuration_revokes_the_grants_of_a_deleted_credential(st
     assert (await service.state(grant), (await service.redeem(unrelated)).status) == ("revoked", 200)
 
 
-@pytest.mark.parametrize(("value", "warns"), [(None, True), (False, True), (True, False)])
-def test_check_warns_unless_credential_deletion_cascades(cloud, tmp_path, value, warns):
-    asyncio.run(create_store(configure(tmp_path, cloud.url, delegation={"cascade_app_cred": value})))
+@pytest.mark.parametrize("off", [(), ("cascade_app_cred", "actor_labels")])
+def test_check_warns_only_about_protections_that_are_turned_off(cloud, tmp_path, off):
+    asyncio.run(create_store(configure(tmp_path, cloud.url, delegation=dict.fromkeys(off, False))))
     argv = [sys.executable, "-m", "moorage.cli", "delegation", "check"]
     result = subprocess.run(argv, cwd=tmp_path, capture_output=True, text=True, check=True)
-    assert ("warning: delegation.cascade_app_cred" in result.stderr) == warns
-    assert "warning: delegation.grace_period" in result.stderr
+    assert re.findall(r"warning: delegation\.(\w+)", result.stderr) == list(off)
 
 
 async def test_the_trust_report_proposes_grants_that_work(service, cloud, alice, run):
@@ -191,7 +196,6 @@ def test_init_and_serve_start_a_service_even_while_keystone_is_down(tmp_path):
     public, internal, monitoring, keystone = (f"127.0.0.{number}:{free_port()}" for number in range(1, 5))
     init = f"init {tmp_path} --dev --auth-url http://{keystone} --password-file {tmp_path}/password"
     invoke(f"{init} --public-address {public} --internal-address {internal}")
-    assert load_config(tmp_path / "delegation.conf").delegation.grace_period == 3600
     key = (tmp_path / "master.key").read_bytes()
     with pytest.raises(InputError, match="already exists"):
         invoke(init)
@@ -218,7 +222,7 @@ async def test_a_grant_is_limited_to_a_service(run, service, alice):
 
 def test_check_names_a_role_that_imitates_a_label(cloud, tmp_path):
     role_id = cloud.create("role", name="actor:robot")
-    asyncio.run(create_store(configure(tmp_path, cloud.url, delegation={"actor_labels": True})))
+    asyncio.run(create_store(configure(tmp_path, cloud.url)))
 
     argv = [sys.executable, "-m", "moorage.cli", "delegation", "check"]
     result = subprocess.run(argv, cwd=tmp_path, capture_output=True, text=True, check=True)

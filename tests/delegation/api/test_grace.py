@@ -5,7 +5,7 @@ import uuid
 from dataclasses import replace
 
 import pytest
-from tests.delegation.harness import HEAT, running_service
+from tests.delegation.harness import HEAT, running_service, without_grace
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 
 from moorage.delegation.errors import Unavailable
@@ -39,11 +39,6 @@ class ChangingKeystone(StaticKeystone):
 @pytest.fixture
 def keystone():
     return ChangingKeystone()
-
-
-@pytest.fixture
-def grace_period():
-    return HOUR
 
 
 @pytest.fixture
@@ -129,7 +124,7 @@ async def test_a_disabled_project_only_pauses(service, keystone, grant, advance)
     assert await state(service, grant) == "paused: project_disabled"
 
 
-@pytest.mark.parametrize("grace_period", [None, HOUR])
+@pytest.mark.parametrize("grace_period", [0, HOUR])
 @pytest.mark.parametrize(
     ("user", "missing", "check"),
     [(static_user("ann"), "user", recheck), (LOCAL_USER, "user", maintain), (LOCAL_USER, "project", maintain)],
@@ -147,8 +142,8 @@ async def test_directory_users_and_the_sweep_get_a_day(service, keystone, advanc
     assert await service.state(grant) != "enabled"
 
 
-@pytest.mark.parametrize("grace_period", [None])
-async def test_without_the_option_a_request_disables_what_the_sweep_paused(service, keystone, grant):
+@without_grace
+async def test_without_a_grace_period_a_request_disables_what_the_sweep_paused(service, keystone, grant):
     keystone.change = {"user": None}
     await maintain(service.ctx)
     assert await refused(service, grant) == "grantor_disabled"

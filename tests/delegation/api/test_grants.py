@@ -91,11 +91,12 @@ async def test_an_unrestricted_application_credential_caps_its_grants(service, s
     assert (names(grant), grant["expires_at"]) == (["reader"], expiry)
     assert (await service.create_grant(alice, token=token, roles=[{"name": "member"}])).status == 403
     assert (await service.create_grant(alice, token=token, expires_at=after(4000))).status == 400
-    strict = await start(delegation={"app_cred_grantors": False, "cascade_app_cred": True})
+    strict = await start(delegation={"app_cred_grantors": False})
     strict.client_ids = service.client_ids
     assert (await strict.create_grant(alice, token=token)).error == DELEGATED
     cloud.call("DELETE", f"/users/{alice.id}/application_credentials/{id}")
-    assert (await service.redeem(grant)).status == 200
+    lenient = await start(delegation={"cascade_app_cred": False})
+    assert (await lenient.redeem(grant)).status == 200
     assert (await strict.redeem(grant)).error == (403, "grant_disabled")
 
 

@@ -9,6 +9,7 @@ from urllib.parse import urlencode
 import pytest
 from tests.delegation.commands import invoke, run
 from tests.delegation.federated import TTL_MINUTES, FederatedUser, trust_works
+from tests.delegation.harness import without_grace
 from tests.delegation.workloads import harness as workloads
 
 from moorage.delegation.admin import stacks
@@ -92,6 +93,7 @@ async def test_the_sweep_rescues_a_grant_that_an_older_release_paused(service, u
 @pytest.mark.parametrize(
     "inherit_from", ["parent", *(pytest.param(source, marks=pytest.mark.acceptance) for source in (None, "domain"))]
 )
+@without_grace
 async def test_removing_the_groups_role_during_a_lapse_disables(service, cloud, inherit_from):
     user = FederatedUser(cloud, inherit_from=inherit_from)
     grants = [await service.grant(user, roles=[{"name": "reader"}]) for _ in range(2)]
@@ -118,6 +120,7 @@ async def test_a_login_without_the_group_disables(start, cloud, user, advance, k
 
 
 @pytest.mark.parametrize("source", ["assignment", pytest.param("membership", marks=pytest.mark.acceptance)])
+@without_grace
 async def test_removing_a_permanent_role_disables(service, cloud, user, source):
     staff = cloud.create("group", domain_id=user.domain_id)
     role = f"roles/{cloud.roles['member']}"

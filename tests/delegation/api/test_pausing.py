@@ -1,7 +1,7 @@
 """An edit of a client pauses its grants, and reverting the edit resumes them."""
 
 import pytest
-from tests.delegation.harness import HEAT
+from tests.delegation.harness import HEAT, without_grace
 
 from moorage.delegation.grants.lifecycle import recheck
 from moorage.delegation.maintenance import maintain
@@ -58,6 +58,7 @@ async def test_an_implied_role_within_the_ceiling_keeps_a_grant_working(service,
     assert (await service.redeem(grant))["scope"] == "reader"
 
 
+@without_grace
 async def test_only_the_loss_of_every_role_disables_a_paused_grant(service, cloud):
     user = cloud.user("member", "operator")
     grant = await service.grant(user)

@@ -56,6 +56,7 @@ async def test_project_lookups_match_a_trust(service, cloud, role, statuses):
     roles = [{"id": cloud.roles[role]}]
     scope = {"OS-TRUST:trust": {"id": user.trust(cloud.bob, roles=roles)}}
     trusted = cloud.bob.login(scope)
+    await service.set_policy(max_role_ids=["admin", "manager", "member", "reader"])
     grant = await service.grant(user, roles=roles)
     token = (await service.redeem(grant)).token
     narrowed = (await service.redeem(grant, audience="image")).token

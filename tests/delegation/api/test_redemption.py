@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from joserfc import jwt
 from joserfc.jwk import KeySet
-from tests.delegation.harness import HEAT, spiffe_id
+from tests.delegation.harness import HEAT, spiffe_id, without_grace
 
 from moorage.delegation.store.base import Transaction
 
@@ -53,6 +53,7 @@ async def test_foreign_and_unknown_grants_are_indistinguishable(service, alice):
 
 
 @pytest.mark.case("T31", "T34")
+@without_grace
 async def test_roles_shrink_with_the_grantor_and_never_grow(service, cloud):
     user = cloud.user("reader", "operator")
     grant = await service.grant(user)
@@ -70,6 +71,7 @@ async def test_roles_shrink_with_the_grantor_and_never_grow(service, cloud):
 
 @pytest.mark.case("T32", "T33")
 @pytest.mark.parametrize("source", ["group", "inherited"])
+@without_grace
 async def test_losing_an_indirect_role_disables_the_grant(service, cloud, source):
     user, role = cloud.user(), cloud.roles["member"]
     path = f"/OS-INHERIT/domains/default/users/{user.id}/roles/{role}/inherited_to_projects"
@@ -88,7 +90,10 @@ async def test_losing_an_indirect_role_disables_the_grant(service, cloud, source
 @pytest.mark.case("T35")
 async def test_scope_narrows_and_a_wrong_one_changes_nothing(service, alice):
     grant = await service.grant(alice, roles=[{"name": "member"}])
-    assert (await service.redeem(grant, scope="reader")).claims["openstack_context"]["roles"] == ["reader"]
+    assert (await service.redeem(grant, scope="reader")).claims["openstack_context"]["roles"] == [
+        "reader",
+        *service.labels(),
+    ]
     for scope in ("admin", "operator", "reader admin", " "):
         assert (await service.redeem(grant, scope=scope)).error == (400, "invalid_scope")
     assert await service.state(grant) == "enabled"
@@ -154,6 +159,7 @@ async def test_one_empty_role_list_is_not_believed(service, alice, proxy):
         ("user", "check_only", "enabled"),
     ],
 )
+@without_grace
 async def test_a_disabled_grantor_domain_or_project_is_refused(start, cloud, kind, mode, state):
     service = await start(delegation={"disable_on_grantor_disable": mode})
     user = cloud.user("member", domain_id=cloud.create("domain"))
@@ -217,6 +223,7 @@ async def test_registering_a_deleted_client_again_revives_nothing(service, alice
 
 
 @pytest.mark.case("T91", "B61")
+@without_grace
 async def test_a_deleted_grantors_grant_stays_dead_and_can_be_cleaned_up(service, cloud):
     user = cloud.user("member")
     grant = await service.grant(user)
@@ -227,6 +234,7 @@ async def test_a_deleted_grantors_grant_stays_dead_and_can_be_cleaned_up(service
     assert [(await service.delete(grant, svid=HEAT)).status for _ in range(2)] == [204, 404]
 
 
+@without_grace
 async def test_a_deleted_project_disables_the_grant(service, cloud):
     user = cloud.user("member")
     grant = await service.grant(user)

@@ -36,4 +36,4 @@ async def test_names_stay_one_value(tmp_path):
         assert issued.claims["openstack_context"]["project_name"] == "a%0D%0AX-Roles: admin"
         check_claims(issued.claims, "default")
         narrowed = await service.redeem(grant, scope="not%20admin")
-        assert narrowed.claims["openstack_context"]["roles"] == ["not admin"]
+        assert narrowed.claims["openstack_context"]["roles"] == ["not admin", *service.labels()]

@@ -5,12 +5,13 @@ from datetime import datetime, timedelta
 
 import pytest
 from aiohttp import web
-from tests.delegation.harness import HEAT
+from tests.delegation.harness import HEAT, without_grace
 from tests.delegation.trusts import AODH, as_grant, as_trust_id, running_with_trusts
 from tests.real.delegation.cloud import SYSTEM
 from tests.real.keystone import PASSWORD
 
 from moorage.delegation.models import utcnow
+from moorage.delegation.roles import imitates_label
 
 pytestmark = pytest.mark.e2e
 
@@ -23,8 +24,9 @@ def trustee(cloud):
 
 
 @pytest.fixture
-async def trusts(cloud, proxy, trustee, tmp_path):
-    async with running_with_trusts(cloud, tmp_path, trustee.id, keystone={"auth_url": proxy.url}) as running:
+async def trusts(cloud, proxy, trustee, tmp_path, grace_period):
+    sections = {"keystone": {"auth_url": proxy.url}, "delegation": {"grace_period": grace_period}}
+    async with running_with_trusts(cloud, tmp_path, trustee.id, **sections) as running:
         await running.service.register("heat")
         yield running
 
@@ -44,7 +46,7 @@ async def stored(service):
 
 
 def names(item):
-    return [role["name"] for role in item["roles"]]
+    return [role["name"] for role in item["roles"] if not imitates_label(role["name"])]
 
 
 def identity_urls(token):
@@ -169,6 +171,7 @@ async def test_only_the_services_svid_redeems(trusts, service, alice, trust_id):
 
 
 @pytest.mark.case("T31", "T34")
+@without_grace
 async def test_a_login_follows_live_roles(trusts, service, cloud):
     user = cloud.user("reader", "operator")
     trust_id = await trusts.trust_id(user, "reader", "operator")

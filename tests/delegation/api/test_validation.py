@@ -43,7 +43,7 @@ async def test_introspection_follows_live_state(service, cloud):
     assert (await service.introspect(issued.token)).body.items() >= issued.claims.items()
     assert (await service.introspect(issued.token, svid="")).status == 401
     user.unassign("operator")
-    assert (await service.introspect(issued.token))["openstack"]["roles"] == "reader"
+    assert (await service.introspect(issued.token))["openstack"]["roles"].split(",") == ["reader", *service.labels()]
     for allowed in (False, True):
         await service.set_policy(service_grants=allowed)
         assert await active(service, issued.token) is allowed
@@ -151,7 +151,21 @@ async def test_planned_rotation_uses_a_published_key_and_retires_the_old_one(ser
     assert (await published(service))[0] != upcoming
 
 
-@pytest.mark.parametrize("withdraw", [False, True])
+@pytest.mark.parametrize(("options", "stays_valid"), [({}, False), ({"withdraw_previous": False}, True)])
+async def test_emergency_rotation_withdraws_the_old_key_unless_declined(service, cloud, grant, options, stays_valid):
+    second = cloud.user()
+    second.assign("admin", on="system")
+    issued = await service.redeem(grant)
+
+    staged = (await service.admin("POST", "rotate-signing-key", {"emergency": True, **options}))["signing_key"]
+    confirmation = {"rotation_id": staged["emergency"]["rotation_id"]}
+    await service.admin("POST", "confirm-rotate-signing-key", confirmation, token=second.login(SYSTEM))
+
+    assert (await active(service, issued.token), staged["kid"] in await published(service)) == (stays_valid,) * 2
+    assert await active(service, (await service.redeem(grant)).token)
+
+
+@pytest.mark.parametrize("withdraw", [None, True])
 async def test_emergency_rotation_needs_two_administrators(service, cloud, grant, advance, withdraw):
     async def stage():
         body = {"emergency": True, "withdraw_previous": withdraw, "revoke_jtis": [leaked.claims["jti"]]}

@@ -15,7 +15,14 @@ from moorage.core.errors import RefusedError
 from moorage.delegation.audit import retention
 from moorage.delegation.audit.reader import read_events
 from moorage.delegation.audit.retention import apply_retention
+from moorage.delegation.audit.retention_period import (
+    KEEP_ALL,
+    note_new_directory,
+    record_written_period,
+    retention_days,
+)
 from moorage.delegation.backup import create_backup, restore_backup
+from moorage.delegation.config import DelegationOptions
 from moorage.delegation.maintenance import maintain
 from moorage.delegation.models import utcnow
 
@@ -95,13 +102,40 @@ async def test_a_backup_within_the_log_is_restored_after_idle_days(tmp_path, adv
     await backup.assert_replayed()
 
 
-async def test_nothing_is_touched_without_the_option(backup, tmp_path, advance):
-    before = {path: path.read_bytes() for path in backup.directory.glob("2*")}
-    advance(400 * DAY)
-    async with node(tmp_path) as service:
+@pytest.mark.parametrize(
+    ("before", "now", "days"),
+    [(None, None, 90), (7, None, 90), (365, None, 365), (0, None, None), (365, 30, 30), (None, 0, None)],
+)
+async def test_omitting_the_option_never_shortens_the_period(tmp_path, advance, before, now, days):
+    async with node(tmp_path, audit_retention_days=before) as service:
+        await service.register()
         await maintain(service.ctx)
-    assert len(before) == 4
-    assert {path: path.read_bytes() for path in before} == before
+
+    async def is_kept_after(more_days):
+        advance(more_days * DAY)
+        async with node(tmp_path, audit_retention_days=now) as service:
+            await maintain(service.ctx)
+        return any((tmp_path / "audit").glob("2030-03-01-*"))
+
+    assert await is_kept_after(days or 400)
+    assert await is_kept_after(1) == (days is None)
+
+
+@pytest.mark.parametrize("found", [".index", "2030-02-01-0123456789ab.jsonl", "old.jsonl.gz"])
+def test_a_directory_with_an_earlier_log_keeps_everything(tmp_path, found):
+    (tmp_path / found).touch()
+
+    note_new_directory(tmp_path)
+
+    assert retention_days(DelegationOptions(audit_directory=tmp_path)) == KEEP_ALL
+
+
+def test_a_full_disk_does_not_stop_a_written_period(tmp_path):
+    options = DelegationOptions(audit_directory=tmp_path / "unwritable", audit_retention_days=5)
+
+    record_written_period(options)
+
+    assert retention_days(options) == 5
 
 
 async def test_files_of_other_programs_are_kept(backup):

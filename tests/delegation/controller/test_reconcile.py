@@ -1,13 +1,11 @@
 """DelegatableService on the embedded API server, with the real delegation service and Keystone."""
 
 import asyncio
-import json
 
 import pytest
 from tests.crashpoints import observed
+from tests.delegation.controller.harness import KEY, Cluster
 from tests.delegation.harness import HEAT, spiffe_id
-from tests.real.keystone import PASSWORD
-from tests.runtime.conftest import find
 from tests.waiting import until
 
 from moorage.apiserver.server import Server
@@ -17,59 +15,15 @@ from moorage.core.meta import Key
 from moorage.delegation.controller.controller import CONTROLLER
 from moorage.delegation.controller.errors import ReconcileError
 from moorage.delegation.controller.registry import Registry
-from moorage.delegation.controller.types import ADOPT, KIND
+from moorage.delegation.controller.types import KIND
 from moorage.delegation.errors import Unavailable
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import Invalid
-from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
+from moorage.kube.resources import CRDS, NAMESPACES
 from moorage.runtime.operator import Operator, Options
-from moorage.runtime.reconciler import Reconciler
 
 pytestmark = pytest.mark.e2e
-KEY = Key("default", "nova")
-
-
-class Cluster:
-    """Reconciles on request, so that a test decides what happens in between."""
-
-    def __init__(self, kube, service):
-        self.kube, self.service, self.events = kube, service, []
-        self.ctx = Operator([CONTROLLER], kube).ctx
-
-    async def secret(self, namespace="default", **data):
-        valid = {"endpoint": self.service.public, "authURL": self.service.cloud.url}
-        valid |= {"username": "admin", "password": PASSWORD}
-        secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "admin", "namespace": namespace}}
-        self.ctx.cache.note(SECRETS, await self.kube.apply(SECRETS, secret | {"stringData": valid | data}))
-
-    async def create(self, key=KEY, **spec):
-        defaults = {"name": "nova", "spiffeIDs": [spiffe_id("nova")], "credentialsSecretRef": {"name": "admin"}}
-        obj = {"apiVersion": KIND.resource.api_version, "kind": KIND.kind, "spec": defaults | spec}
-        await self.ctx.create(KIND.resource, obj | {"metadata": {"name": key.name, "namespace": key.namespace}})
-
-    async def reconcile(self, key=KEY):
-        """Return the reason of the Ready condition, or None if the resource is gone."""
-        await Reconciler(CONTROLLER, self.ctx, lambda _, event: self.events.append(event.reason))(key)
-        obj = await find(self.kube, KIND.resource, key.name, key.namespace)
-        self.status = obj and obj["status"]
-        assert PASSWORD not in json.dumps(obj)
-        return obj and self.status["conditions"][0]["reason"]
-
-    async def edit(self, **spec):
-        await self.ctx.patch(KIND.resource, KEY, {"spec": spec})
-        return await self.reconcile()
-
-    async def adopt(self, client_id, key=KEY):
-        await self.ctx.patch(KIND.resource, key, {"metadata": {"annotations": {ADOPT: client_id}}})
-        return await self.reconcile(key)
-
-    async def delete(self, key=KEY):
-        await self.ctx.delete(KIND.resource, await self.kube.get(KIND.resource, key))
-        return await self.reconcile(key)
-
-    async def client(self, name="nova"):
-        return next((item for item in await self.service.ctx.clients.all() if item.provider_id == name), None)
 
 
 @pytest.fixture
@@ -103,7 +57,11 @@ async def test_grants_survive_edits_and_end_with_deletion(cluster, service, alic
             await cluster.edit(**{name: value})
     assert await cluster.edit(enabled=False, maxRoles=["missing"]) == "RoleNotFound"
     assert not (await cluster.client()).enabled
-    assert await cluster.edit(enabled=True, **dict.fromkeys(limits)) == "Registered"
+    assert await cluster.edit(enabled=True, **dict.fromkeys(limits)) == "ChangeHeldBack"
+    assert cluster.status["heldChange"]["fields"] == [f"spec.{name}" for name in limits]
+    assert (await cluster.client()).enabled
+    assert await cluster.force() == "Registered"
+    assert "heldChange" not in cluster.status
     policy = (await cluster.client()).policy
     assert (policy.max_role_ids, policy.max_grants_per_project, policy.token_rate_limit.burst) == ((), None, 2000)
     assert (await service.redeem(grant, svid=spiffe_id("nova"))).status == 200
@@ -113,7 +71,8 @@ async def test_grants_survive_edits_and_end_with_deletion(cluster, service, alic
 
 
 async def test_drift_is_repaired_and_then_nothing_is_written(cluster, service):
-    await cluster.create(maxRoles=["reader", "member"], onBehalfOf=True, maxOperationLifetimeSeconds=3600)
+    limits = {"maxRoles": ["reader", "member"], "maxOperationLifetimeSeconds": 3600, "maxGrantLifetimeSeconds": 600}
+    await cluster.create(enabled=True, onBehalfOf=True, **limits)
     await cluster.reconcile()
     before = (await cluster.client()).model_dump(exclude={"updated_at"})
     drift = {"max_role_ids": [], "service_grants": True, "max_grant_lifetime": 60}
@@ -143,7 +102,7 @@ async def test_a_foreign_client_needs_adoption_and_has_one_owner(cluster):
         await cluster.create(name="heat", authMethod=method, enabled=False, deletionPolicy="Delete")
         assert await cluster.reconcile() == reason
         assert await cluster.delete() is None
-    await cluster.create(name="heat")
+    await cluster.create(name="heat", enabled=True)
     assert await cluster.adopt("another-id") == "ClientNotOwned"
     assert await cluster.client("heat") == before
     assert await cluster.adopt(before.client_id) == "Registered"
@@ -151,7 +110,8 @@ async def test_a_foreign_client_needs_adoption_and_has_one_owner(cluster):
     assert await cluster.adopt(before.client_id, rival) == "ClientNotOwned"
     assert await cluster.delete(rival) is None
     assert await cluster.delete() is None
-    assert (await cluster.client("heat")).client_id == before.client_id
+    released = await cluster.client("heat")
+    assert (released.client_id, released.enabled) == (before.client_id, True)
 
 
 async def test_only_the_same_manifest_inherits_a_retained_client(cluster, service, alice):
@@ -159,7 +119,10 @@ async def test_only_the_same_manifest_inherits_a_retained_client(cluster, servic
     await cluster.reconcile()
     service.client_ids["nova"] = cluster.status["clientID"]
     grant = await service.grant(alice, "nova")
+    issued = await service.redeem(grant, svid=spiffe_id("nova"))
     await cluster.delete()
+    assert (await service.redeem(grant, svid=spiffe_id("nova"))).error == (401, "invalid_client")
+    assert not (await service.introspect(issued.token))["active"]
 
     for key, workload in [(Key("default", "rival"), "nova"), (KEY, "other")]:
         await cluster.create(key, serviceGrants=True, spiffeIDs=[spiffe_id(workload)])
@@ -191,7 +154,8 @@ async def test_failures_name_their_cause_and_keep_the_client(cluster, service, p
         assert cluster.status["clientID"] == before.client_id
     assert await cluster.delete() == "ServiceUnavailable"
     assert "spec.deletionPolicy" in cluster.status["conditions"][0]["message"]
-    assert await cluster.edit(deletionPolicy="Retain") is None
+    assert await cluster.edit(deletionPolicy="Retain") == "ServiceUnavailable"
+    assert await cluster.edit(deletionPolicy="Orphan") is None
     assert await cluster.client() == before
 
 

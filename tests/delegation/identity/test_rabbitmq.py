@@ -87,7 +87,8 @@ async def test_changes_in_keystone_disable_grants_without_a_redemption(broker, o
         cloud.call("PUT", f"/groups/{group}/users/{member.id}")
         cloud.call("PUT", f"/projects/{member.project_id}/groups/{group}/roles/{cloud.roles['member']}")
         await notifications.check(options)
-        async with running_service(cloud, tmp_path / "service", notifications=options.model_dump()) as service:
+        sections = {"notifications": options.model_dump(), "delegation": {"grace_period": 0}}
+        async with running_service(cloud, tmp_path / "service", **sections) as service:
             await service.register()
             grants = {user.id: await service.grant(user) for user in (unchanged, demoted, suspended, evicted, member)}
             await logged("receiving")

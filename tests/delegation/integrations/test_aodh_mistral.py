@@ -55,7 +55,7 @@ class Site:
         self.cloud = stack.enter_context(running_cloud(folder / "keystone"))
         self.database = stack.enter_context(mariadb(folder / "mariadb"))
         self.broker = stack.enter_context(rabbitmq(folder / "rabbitmq"))
-        self.config = configure(self.directory, self.cloud.url, delegation={"actor_labels": True})
+        self.config = configure(self.directory, self.cloud.url, delegation={"grace_period": 0})
         self.public = self.config.oauth2.public_endpoint
         self.moorage("delegation", "init", str(self.directory))
         self.delegation = stack.enter_context(ExitStack())

@@ -157,6 +157,21 @@ def test_without_trusts_a_role_above_the_ceiling_is_dropped_and_reported(site):
     assert len(site.grants(stack.user)) == 1
 
 
+def test_an_administrators_stack_works_without_admin(site):
+    with client_changed(site, "--unset max-role", "--max-role member --max-role reader"):
+        stack = Stack(site, "web", site.cloud.user("admin"))
+        assert stack.create().ok
+        [grant] = site.grants(stack.user)
+        assert {role["name"] for role in grant["roles"]} == {"manager", "member", "reader"}
+        assert any("lacks the roles admin" in event["resource_status_reason"] for event in stack.events())
+
+        assert stack.scale_up().ok
+        assert site.image_count(stack.user) == 1
+        assert stack.update().ok
+        assert stack.delete().ok
+        assert (site.grants(stack.user), site.image_count(stack.user)) == ([], 0)
+
+
 def test_a_refused_grant_fails_creation_with_its_reason(site):
     stack = Stack(site, "web", site.cloud.user("member"))
     response = stack.create(stack.user.application_credential()[1])

@@ -90,6 +90,19 @@ def listed(site, stack):
     return {row["stack_id"]: row for row in rows}.get(stack.show()["id"])
 
 
+def test_an_administrators_stack_keeps_admin_through_a_trust(site):
+    configure(site)
+    change_ceiling(site, "--unset max-role")
+    try:
+        stack = create(site, "admin")
+    finally:
+        change_ceiling(site, "--max-role admin --max-role manager --max-role member --max-role reader")
+
+    assert held(site, stack.user) == TRUST
+    assert is_reported(site, stack, "would lack the roles admin")
+    assert scales(stack)
+
+
 def test_a_trust_stays_until_the_ceiling_has_its_roles(site):
     configure(site)
     stack = site.old["roles"]

@@ -5,6 +5,7 @@ import yaml
 from tests.real.environments import ROOT
 
 from moorage.delegation.admin.stacks import lost_roles
+from moorage.delegation.roles import Ceiling
 from moorage_auth.heat.templates import CALLS_KEYSTONE, DELEGATES, needs_trust
 
 QUOTA = "OS::Nova::Quota"
@@ -90,6 +91,6 @@ def test_lost_roles(trustor, project, ceiling, affected):
     stacks = [{"id": name, "project": "web", "stack_owner": name} for name in ("alice", "bob")]
     trust = {"trustor": trustor, "project_id": project, "roles": [{"id": "creator", "name": "creator"}]}
 
-    lost = lost_roles(stacks, [trust], ceiling)
+    lost = lost_roles(stacks, [trust], Ceiling(ceiling))
 
     assert [stack_id for stack_id, roles in lost.items() if roles == ["creator"]] == affected

@@ -77,8 +77,9 @@ async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, ro
     grant = await service.grant(user)
     token = await to_thread(connect(service, ServiceGrant, user.domain_id, grant_id=grant["id"]).get_token)
     seen = await accepting(routes, token)
+    labels = ",".join(service.labels())
     expected = {"X-User-Id": user.id, "X-User-Name": user.name, "X-User-Domain-Id": user.domain_id}
-    expected |= {"X-Project-Id": user.project_id, "X-Roles": "member,operator,reader"}
+    expected |= {"X-Project-Id": user.project_id, "X-Roles": f"member,operator,reader,{labels}"}
     for name in ROUTES:
         assert expected.items() <= seen[name].items()
     assert seen["offline"]["X-Actor-Id"] == HEAT
@@ -87,7 +88,9 @@ async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, ro
 
     user.unassign("operator")
     seen = await accepting(routes, token)
-    assert {seen[name]["X-Roles"] for name in ("resolve_tokens", "facade", "introspection")} == {"member,reader"}
+    assert {seen[name]["X-Roles"] for name in ("resolve_tokens", "facade", "introspection")} == {
+        f"member,reader,{labels}"
+    }
 
     assert (await service.delete(grant, svid=HEAT)).status == 204
     assert set(await accepting(routes, token)) == {"offline"}

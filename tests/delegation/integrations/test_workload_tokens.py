@@ -58,7 +58,7 @@ async def test_openstacksdk_logs_in_and_the_filter_accepts_its_token(service, al
     }
     token = await to_thread(sdk_token, auth)
 
-    expected = {"X-User-Id": alice.id, "X-Project-Id": alice.project_id, "X-Roles": "member,reader"}
+    expected = {"X-User-Id": alice.id, "X-Project-Id": alice.project_id, "X-Roles": "member,reader,actor:workload"}
     expected |= {"X-Actor-Id": f"{alice.project_id}/csi", "X-Grant-Id": created["id"]}
     for call in (offline, resolving):
         assert expected.items() <= (await to_thread(call, token)).json.items()

@@ -3,7 +3,7 @@
 import pytest
 from tests.delegation.catalogs import assert_catalogs_match_keystones
 from tests.delegation.federated import FederatedUser
-from tests.delegation.harness import HEAT, running_service
+from tests.delegation.harness import HEAT, running_service, without_grace
 from tests.delegation.subjects import assert_concurrent_reads_agree, varied_subjects
 from tests.real.delegation.cloud import User, running_cloud
 from tests.real.directory import CORP_DOMAIN_CONF, corp
@@ -26,7 +26,8 @@ async def delegate_then_remove_role(service, user):
     renewed = (await service.renew(exchanged, domain=user.domain_id)).token
     for token in (user.token, redeemed, exchanged, renewed):
         body = (await validate(service, token))["token"]
-        assert (body["user"]["id"], {role["name"] for role in body["roles"]}) == (user.id, {"member", "reader"})
+        roles = {"member", "reader", *(() if token == user.token else service.labels())}
+        assert (body["user"]["id"], {role["name"] for role in body["roles"]}) == (user.id, roles)
         assert "identity" in {entry["type"] for entry in body["catalog"]}
 
     user.unassign("member")
@@ -46,6 +47,7 @@ async def test_catalog_follows_the_endpoint_filter(service):
     await assert_catalogs_match_keystones(service)
 
 
+@without_grace
 async def test_a_lapsed_membership_only_pauses(service, cloud):
     user = FederatedUser(cloud, inherit_from="parent")
     grant = await service.grant(user)

@@ -6,7 +6,7 @@ import time
 import pytest
 from click.testing import CliRunner
 from tests.delegation.backups import ALICE, Backup, node
-from tests.delegation.harness import configure, running_service, spiffe_id
+from tests.delegation.harness import configure, running_service, spiffe_id, without_grace
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
 
 from moorage.cli.delegation import command
@@ -46,6 +46,7 @@ async def config(tmp_path, file):
 
 
 @pytest.mark.e2e
+@without_grace
 async def test_restore_keeps_later_revocations(start, cloud, alice, options, file):
     old = await start()
     for name in ("narrowed", "removed"):

@@ -19,7 +19,7 @@ EDITED = ("client", "grant", "workload", "keyring", "revoked", RESTORED_AT_KEY, 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def context(tmp_path_factory):
     sections = {
-        "delegation": {"audit_mode": "best_effort"},
+        "delegation": {"audit_mode": "best_effort", "actor_labels": False},  # the tests of labels turn them on
         "workloads": {"max_roles": "member,reader"},
         "workload_issuer.ci": {"url": ISSUER, "jwks_uri": f"{ISSUER}/keys"},
     }

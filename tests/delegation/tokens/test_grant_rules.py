@@ -10,10 +10,19 @@ from tests.delegation.tokens.world import ALICE, access, client, disabled, grant
 from moorage.delegation.config import DelegationOptions
 from moorage.delegation.errors import ApiError
 from moorage.delegation.grants import rules
-from moorage.delegation.grants.models import ClientGrantee, UserGrantee
+from moorage.delegation.grants.models import ClientGrantee, CreatedVia, UserGrantee
 from moorage.delegation.identity.caller import AuthType
 from moorage.delegation.models import RoleReference, utcnow
-from moorage.delegation.roles import expand, narrow_roles, resolve_role, to_scope, without_imitations
+from moorage.delegation.roles import (
+    NO_CEILING,
+    Ceiling,
+    effective_roles,
+    expand,
+    narrow_roles,
+    resolve_role,
+    to_scope,
+    without_imitations,
+)
 from moorage.delegation.tokens.audience import audience_claim, covers, narrow_audience, parse_audience
 
 NOW = utcnow().replace(microsecond=0)
@@ -86,15 +95,20 @@ ABOVE_CEILING = (403, "role_above_ceiling")
 CHOICES = {
     "by default, all of the caller's": ([], BOTH, {}, ["member", "reader"]),
     "by default, none that the token lacks": ([], access("admin", "member"), {}, ["member"]),
-    "by default, none above the ceiling": ([], BOTH, {"ceiling": ["reader"]}, ["reader"]),
+    "by default, none above the ceiling": ([], BOTH, {"ceiling": Ceiling(["reader"])}, ["reader"]),
     "only the requested ones": (["reader"], BOTH, {}, ["reader"]),
     "a role that the token lacks": (["admin"], access("admin", "member"), {}, (403, "role_not_held")),
     "a role that Keystone does not store": (["member"], access("reader"), {}, (403, "role_not_held")),
     "no stored role": ([], access(), {}, (403, "no_persistent_roles")),
     "a disabled project": ([], replace(BOTH, project=disabled(BOTH.project)), {}, (403, "project_disabled")),
-    "a role above the ceiling": (["member", "reader"], BOTH, {"ceiling": ["reader"]}, ABOVE_CEILING),
-    "a role above the ceiling, capped": (["member", "reader"], BOTH, {"ceiling": ["reader"], "cap": True}, ["reader"]),
-    "nothing below the ceiling": ([], BOTH, {"ceiling": ["operator"]}, ABOVE_CEILING),
+    "a role above the ceiling": (["member", "reader"], BOTH, {"ceiling": Ceiling(["reader"])}, ABOVE_CEILING),
+    "a role above the ceiling, capped": (
+        ["member", "reader"],
+        BOTH,
+        {"ceiling": Ceiling(["reader"]), "cap": True},
+        ["reader"],
+    ),
+    "nothing below the ceiling": ([], BOTH, {"ceiling": Ceiling(["operator"])}, ABOVE_CEILING),
 }
 
 
@@ -102,7 +116,10 @@ CHOICES = {
 def test_roles_of_a_new_grant(names, live, options, expected):
     def choose():
         requested = [RoleReference(name=name) for name in names]
-        return [role.name for role in rules.choose_roles(requested or None, ALICE, live, **{"ceiling": ()} | options)]
+        return [
+            role.name
+            for role in rules.choose_roles(requested or None, ALICE, live, **{"ceiling": NO_CEILING} | options)
+        ]
 
     assert result(choose) == expected
 
@@ -110,7 +127,7 @@ def test_roles_of_a_new_grant(names, live, options, expected):
 @pytest.mark.parametrize("reference", [{"id": "admin"}, {"name": "admin"}])
 def test_refusal_names_the_missing_role(reference):
     with pytest.raises(ApiError, match=r"^roles: .*'admin'"):
-        rules.choose_roles([RoleReference(**reference)], ALICE, BOTH, ())
+        rules.choose_roles([RoleReference(**reference)], ALICE, BOTH, NO_CEILING)
 
 
 def test_ambiguous_role_is_refused_with_its_field():
@@ -118,7 +135,7 @@ def test_ambiguous_role_is_refused_with_its_field():
 
     with pytest.raises(ApiError, match=r"^roles: .*first, second"):
         rules.choose_roles(
-            [RoleReference(name="member")], replace(ALICE, roles=namesakes), replace(BOTH, roles=namesakes), ()
+            [RoleReference(name="member")], replace(ALICE, roles=namesakes), replace(BOTH, roles=namesakes), NO_CEILING
         )
 
 
@@ -193,16 +210,16 @@ LOSSES = {
 
 @pytest.mark.parametrize(("changes", "options", "expected"), LOSSES.values(), ids=LOSSES)
 def test_grant_after_its_grantor_loses_access(changes, options, expected):
-    assert rules.evaluate(grant(), replace(BOTH, **changes), IMPLIED, (), options) == expected
+    assert rules.evaluate(grant(), replace(BOTH, **changes), IMPLIED, NO_CEILING, options) == expected
 
 
 def test_administrators_restriction_is_reversible():
     foreign = grant(project_domain_id="other")
 
-    assert rules.evaluate(foreign, BOTH, IMPLIED, (), DEFAULTS) == CONFERRED
-    assert rules.evaluate(foreign, BOTH, IMPLIED, (), OWN_DOMAIN_ONLY) == rules.Refusal("foreign_domain")
-    assert rules.evaluate(grant(), BOTH, IMPLIED, ["reader"], DEFAULTS) == {"reader": "reader"}
-    assert rules.evaluate(grant(), BOTH, IMPLIED, ["admin"], DEFAULTS) == rules.Refusal("role_above_ceiling")
+    assert rules.evaluate(foreign, BOTH, IMPLIED, NO_CEILING, DEFAULTS) == CONFERRED
+    assert rules.evaluate(foreign, BOTH, IMPLIED, NO_CEILING, OWN_DOMAIN_ONLY) == rules.Refusal("foreign_domain")
+    assert rules.evaluate(grant(), BOTH, IMPLIED, Ceiling(["reader"]), DEFAULTS) == {"reader": "reader"}
+    assert rules.evaluate(grant(), BOTH, IMPLIED, Ceiling(["admin"]), DEFAULTS) == rules.Refusal("role_above_ceiling")
 
 
 @pytest.mark.parametrize(
@@ -236,6 +253,41 @@ def test_refusal_names_its_cause_and_fix(refusal, advice):
 )
 def test_setting_of_the_grantee_pauses_a_grant(holder, expected):
     assert rules.check_client(grant(), holder, IMPLIED) == expected
+
+
+@pytest.mark.parametrize(
+    ("ceiling", "expected"),
+    [
+        (Ceiling(), ["member"]),
+        (Ceiling(["1", "3"]), ["Admin", "member"]),
+        (NO_CEILING, ["Admin", "service", "member"]),
+    ],
+)
+def test_privileged_roles_need_a_ceiling_that_lists_them(ceiling, expected):
+    roles = {"1": "Admin", "2": "service", "3": "member"}
+
+    assert list(effective_roles(roles, roles, ceiling).values()) == expected
+
+
+@pytest.mark.parametrize(("role", "expected"), [("service", "role_above_ceiling"), ("admin", None)])
+def test_default_ceiling_pauses_a_grant_whose_role_implies_no_other(role, expected):
+    assert rules.check_client(grant(roles=[role]), client(), IMPLIED) == expected
+
+
+@pytest.mark.parametrize(
+    ("options", "ends_with_credential", "expected"),
+    [
+        ({}, True, "ci"),
+        ({}, False, None),
+        ({"cascade_app_cred": True}, False, "ci"),
+        ({"cascade_app_cred": False}, True, None),
+    ],
+)
+def test_default_cascade_spares_a_grant_that_was_created_without_it(options, ends_with_credential, expected):
+    created_via = CreatedVia(auth_method="app_cred", app_cred_id="ci")
+    stored = grant(created_via=created_via, ends_with_credential=ends_with_credential)
+
+    assert rules.required_credential(stored, DelegationOptions(**options)) == expected
 
 
 def test_implied_roles_are_followed_through_branches_and_cycles():

@@ -94,16 +94,14 @@ class ClusterCloud(WholeCloud):
         source = subprocess.check_output(["git", "archive", commit, "src"], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=source, cwd=folder, check=True)
 
-        current = self.config.read_text()
         try:
-            self._restart_delegation(current.replace("actor_labels = true", ""), "env", f"PYTHONPATH={folder}/src")
+            self._restart_delegation("env", f"PYTHONPATH={folder}/src")
             yield
         finally:
-            self._restart_delegation(current)
+            self._restart_delegation()
 
-    def _restart_delegation(self, config, *launcher):
+    def _restart_delegation(self, *launcher):
         self.stop_delegation()
-        self.config.write_text(config)
         self.delegation_launcher = launcher
         self.start_delegation()
 

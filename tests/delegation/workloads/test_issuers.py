@@ -1,16 +1,19 @@
 """Issuers that the operator lists. GitHub and GitLab are mocks with the paths and claims of their documentation."""
 
 import asyncio
+import re
 
 import pytest
 from aiohttp import web
 from tests.delegation.workloads.harness import Issuer, create_grant, grant, grant_id, log_in, serving_keys
 
 from moorage.core.errors import ExternalError
+from moorage.delegation.protections import missing_protections
 from moorage.delegation.workloads.checks import check_workloads
 
 IDS = {"repository_id": "74", "repository_owner_id": "65"}
 SUBJECT = "repo:octo-org@65/octo-repo@74:ref:refs/heads/main"
+ENVIRONMENT = "repo:octo-org@65/octo-repo@74:environment:production"
 OUTAGE = (503, "temporarily_unavailable")
 
 
@@ -42,6 +45,40 @@ async def test_keys_are_fetched_once_for_many_logins(node, github, server):
 async def test_repository_that_took_over_the_name_is_refused(node, github):
     for claims in ({"repository_id": "75"}, {"repository_owner_id": "66"}, {"event_name": "pull_request_target"}):
         assert (await log_in(node, "ada", github, **claims)).status == 401, claims
+
+
+@pytest.mark.parametrize(
+    ("subject", "claims", "names_ref"),
+    [
+        (SUBJECT, {}, True),
+        ("ref:refs/heads/main", {}, True),
+        ("project_path:a/b:ref_type:branch:ref:main", {}, True),
+        (ENVIRONMENT, {"ref": "refs/heads/main"}, True),
+        (ENVIRONMENT, {"ref_path": "refs/heads/main"}, True),
+        (ENVIRONMENT, {"workflow_ref": "a/b/.github/workflows/deploy.yml@refs/heads/main"}, True),
+        (ENVIRONMENT, {"ref_protected": "true"}, True),
+        (ENVIRONMENT, {}, False),
+        (ENVIRONMENT, {"ref_protected": "false"}, False),
+        (ENVIRONMENT, {"job_workflow_ref": "a/shared/.github/workflows/deploy.yml@refs/heads/main"}, False),
+        ("repo:a/b:environment:ref:actor:ada", {}, False),
+        ("repo:a/b:pull_request", {}, False),
+        ("project_path:a/b:ref_type:branch", {}, False),
+    ],
+)
+async def test_grant_needs_a_branch_or_tag(node, ada, subject, claims, names_ref):
+    grantee = {"name": "deploy", "issuer": "github", "subject": subject, "claims": IDS | claims}
+
+    assert (await create_grant(node, ada, grantee)).status == (201 if names_ref else 400)
+
+
+async def test_grant_for_any_ref_works_and_is_listed(node, ada, github):
+    grantee = {"name": "deploy", "issuer": "github", "subject": ENVIRONMENT, "claims": IDS, "any_ref": True}
+
+    created = await grant(node, ada, grantee)
+
+    assert (await log_in(node, "ada", github, "deploy", sub=ENVIRONMENT, ref="refs/heads/any")).status == 201
+    [warning] = [warning async for warning in missing_protections(node.ctx)]
+    assert re.findall(r"wl-\w+", warning) == [created["id"]]
 
 
 async def test_grant_needs_the_numeric_ids_and_takes_no_keys(node, ada, github):

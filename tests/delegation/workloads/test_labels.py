@@ -7,7 +7,8 @@ from moorage.delegation.audit.reader import details
 from moorage.delegation.ec2.credentials import Credential, storage_key
 from moorage.delegation.tokens.claims import Actor
 
-LABELS = {"actor_labels": True, "ec2_credentials": True}
+LABELS = {"ec2_credentials": True}
+NO_LABELS = {"actor_labels": False}
 SAME_ISSUER = {"public_endpoint": "https://delegation.test"}
 
 
@@ -22,10 +23,6 @@ def role_names(response):
     return [role["name"] for role in response["token"]["roles"]]
 
 
-def heat_labels(node):
-    return ["actor:service", f"actor:service:{node.client_ids['heat']}"]
-
-
 def test_user_has_a_label_without_their_id():
     assert Actor(sub_type="user_id", sub="bob").labels == ("actor:user",)
 
@@ -33,11 +30,11 @@ def test_user_has_a_label_without_their_id():
 @pytest.mark.parametrize("at_issue", [True, False])
 @pytest.mark.parametrize("at_validation", [True, False])
 async def test_either_nodes_setting_labels_a_token(restart, cluster, ada, at_issue, at_validation):
-    node = await restart(delegation=LABELS if at_issue else {}, oauth2=SAME_ISSUER)
+    node = await restart(delegation=LABELS if at_issue else NO_LABELS, oauth2=SAME_ISSUER)
     await grant(node, ada, cluster.grantee())
     login = await log_in(node, ada.project_id, cluster)
 
-    node = await restart(delegation=LABELS if at_validation else {}, oauth2=SAME_ISSUER)
+    node = await restart(delegation=LABELS if at_validation else NO_LABELS, oauth2=SAME_ISSUER)
     validated = await validate(node, login)
 
     expected = {True: ["member", "reader", "actor:workload"], False: ["member", "reader"]}
@@ -52,8 +49,8 @@ async def test_narrowed_and_renewed_tokens_keep_labels_out_of_scope_and_audit(no
 
     for issued in (redeemed, exchanged, renewed):
         introspected = await node.introspect(issued.token)
-        assert issued.claims["openstack_context"]["roles"] == ["reader", *heat_labels(node)]
-        assert introspected["openstack"]["roles"].split(",") == ["reader", *heat_labels(node)]
+        assert issued.claims["openstack_context"]["roles"] == ["reader", *node.labels()]
+        assert introspected["openstack"]["roles"].split(",") == ["reader", *node.labels()]
         assert issued["scope"] == introspected["scope"] == "reader"
 
     assert [details(event)["roles"] for event in await node.events("service_grant.redeem")] == [["reader"]]
@@ -83,7 +80,7 @@ async def test_ec2_credential_stores_no_label(node, ada):
 async def test_role_that_imitates_a_label_is_not_delegated(restart, facts, ada):
     imitation = "Actor:User"
     facts.live = {"reader", imitation}
-    before = await restart(oauth2=SAME_ISSUER)
+    before = await restart(delegation=NO_LABELS, oauth2=SAME_ISSUER)
     await before.register()
     older = await before.grant(ada)
     older_token = await before.redeem(older)

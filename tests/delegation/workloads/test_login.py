@@ -96,7 +96,7 @@ async def test_workload_acts_for_its_grantor(node, ada, algorithm):
     assert (login.status, grant_id(login)) == (201, created["id"])
     token = (await validate(node, login))["token"]
     assert (token["user"]["id"], token["project"]["id"]) == ("ada", "ada")
-    assert [role["name"] for role in token["roles"]] == ["member", "reader"]
+    assert [role["name"] for role in token["roles"]] == ["member", "reader", "actor:workload"]
     assert token["OS-DELEGATION"]["actor"]["workload"] == "ada/csi"
 
 

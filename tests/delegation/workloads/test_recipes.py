@@ -129,7 +129,9 @@ async def test_loose_subjects_get_advice(restart, ada, tmp_path):
     async with serving_keys(Issuer(), tmp_path) as server:
         node = await restart(**{"workload_issuer.github": {"preset": "github", **server.options}})
 
-        assert "names no branch or tag" in await create(node, ada, f"{line} repo:a/b:environment:production")
+        with pytest.raises(BadRequest, match=r"grantee_workload\.claims: .*--any-ref"):
+            await create(node, ada, f"{line} repo:a/b:environment:production")
+        assert "Warning" not in await create(node, ada, f"{line} repo:a/b:environment:production --any-ref")
         with pytest.raises(BadRequest, match=f"grantee_workload.subject: .*Tags in {CI}"):
             await create(node, ada, f"{line} repo:a/b:ref:refs/tags/*")
 

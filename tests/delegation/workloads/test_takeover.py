@@ -14,6 +14,8 @@ from moorage.delegation.models import utcnow
 BOB = member("bob")
 UNUSABLE = (401, "grant_disabled")
 
+LABEL = "actor:workload"
+
 
 @pytest.fixture
 async def two_grants(node, ada, cluster):
@@ -111,7 +113,7 @@ async def test_takeover_does_not_widen_the_default_roles(node, facts, ada, clust
     assert (await grant(node, BOB, cluster.grantee(), role_ids=["member"]))["role_ids"] == ["member"]
 
     facts.deleted.add("ada")
-    assert [role["name"] for role in (await log_in(node, "ada", cluster))["token"]["roles"]] == ["reader"]
+    assert [role["name"] for role in (await log_in(node, "ada", cluster))["token"]["roles"]] == ["reader", LABEL]
 
 
 async def test_outage_selects_no_other_grant(node, facts, two_grants, cluster):
@@ -179,7 +181,7 @@ async def test_lower_ceiling_narrows_issued_tokens(restart, ada, cluster):
 
     node = await restart(workloads={"max_roles": "Reader"}, **same_url)
 
-    assert [role["name"] for role in (await validate(node, login))["token"]["roles"]] == ["reader"]
+    assert [role["name"] for role in (await validate(node, login))["token"]["roles"]] == ["reader", LABEL]
     assert await paused_reason(node, created) is None
 
 
@@ -244,7 +246,7 @@ async def test_oldest_usable_grant_acts_and_never_widens(node, facts, seed):
             if usable:
                 expected, roles = usable[0]
                 assert grant_id(login) == expected["id"]
-                assert [role["name"] for role in login["token"]["roles"]] == roles
+                assert [role["name"] for role in login["token"]["roles"]] == [*roles, LABEL]
                 logins += 1
 
     assert logins >= 10

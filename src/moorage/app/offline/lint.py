@@ -29,8 +29,20 @@ def lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool = False,
     """Lint the manifests in `paths` as an update of those in `old`.
 
     `prune` declares that `paths` is complete, so that objects found only in `old` would be deleted. `upgrade` adds
-    the lines to write before an upgrade.
+    the lines to write before an upgrade, also for the delegation service's configuration files.
     """
+    if not upgrade:
+        return _lint_files(paths, old, prune=prune, upgrade=False)
+
+    from .config_files import split_paths, upgrade_findings
+
+    manifest_paths, configs = split_paths(paths)
+    result = _lint_files(manifest_paths, old, prune=prune, upgrade=True)
+    findings = [finding for config in configs for finding in upgrade_findings(config)]
+    return result._replace(objects=result.objects + len(configs), findings=(*result.findings, *findings))
+
+
+def _lint_files(paths: Sequence[str], old: Sequence[str], *, prune: bool, upgrade: bool) -> LintResult:
     given, notes, overrides = manifest_files.load(paths)
     notes += map(_overridden, overrides)
     stored = _read_old(old, notes)

@@ -8,6 +8,8 @@ from typing import Final
 from moorage.core.changed_defaults import ChangedDefault
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import as_stored, secret_data
+from moorage.delegation import changed_defaults as delegation
+from moorage.delegation.controller.types import KIND as DELEGATABLE_SERVICE
 from moorage.keystone import changed_defaults as keystone
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.openstack.types import Database
@@ -28,6 +30,10 @@ def upgrade_warnings(obj: JsonObject) -> Iterator[tuple[str, str]]:
 def _changed_defaults(obj: JsonObject) -> Iterator[ChangedDefault]:
     if obj["kind"] == BACKEND.kind:
         yield from keystone.of_backend(BACKEND.parse({**obj, "status": {}}).spec)
+    elif obj["kind"] == DELEGATABLE_SERVICE.kind:
+        yield from delegation.of_service(DELEGATABLE_SERVICE.parse({**obj, "status": {}}).spec)
+    elif obj["kind"] == "ConfigMap":
+        yield from delegation.of_config_map(obj)
     elif obj["kind"] in ("Keystone", "Cinder"):
         yield from _of_database(Database.model_validate(obj["spec"]["database"]))
 

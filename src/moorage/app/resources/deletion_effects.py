@@ -8,6 +8,7 @@ from typing import Final
 
 from moorage.app.connection.cluster import label_of, moorage_kinds
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of, text_at, value_at
+from moorage.delegation.controller.deletion import describe_deletion
 from moorage.keystone.backend.reconcile.adoption.preview import declared_deletion_effects, deletion_effects
 from moorage.keystone.service.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
@@ -30,7 +31,6 @@ _BY_POLICY: Final = {
     "PocketIDUser": "the user and their passkeys in Pocket-ID",
     "PocketIDUserGroup": "the group in Pocket-ID",
     "PocketIDAPI": "the API in Pocket-ID",
-    "DelegatableService": "the client in the delegation service, and with it every grant to that client",
 }
 _ALWAYS_KEPT: Final = {
     "ExternalKeystone": "the cloud and the files installed there; it waits for its backends, "
@@ -77,6 +77,8 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
     verb = "deletes" if text_at(obj, "spec", "deletionPolicy") == "Delete" else "keeps"
     if kind in _BY_POLICY:
         yield f"{verb} {_BY_POLICY[kind]}"
+    elif kind == "DelegatableService":
+        yield describe_deletion(obj)
     elif kind in _ALWAYS_KEPT:
         yield f"keeps {_ALWAYS_KEPT[kind]}"
     elif kind == "PocketIDInstance" and value_at(obj, "spec", "external") is None:

@@ -28,7 +28,8 @@ _SETTINGS = (
         "--max-role",
         "max_role_ids",
         multiple=True,
-        help="Replaces the whole role ceiling. Repeat it for every role, implied ones too.",
+        help="Replaces the whole role ceiling. Repeat it for every role, implied ones too. A client without a ceiling"
+        " may hold all roles but admin and service.",
     ),
     click.option("--max-grant-lifetime", callback=seconds, help="Longest lifetime of a grant, such as 8760h."),
     click.option("--max-operation-lifetime", callback=seconds, help="Longest on-behalf-of operation, such as 6h."),

@@ -9,7 +9,7 @@ import click
 
 from moorage.cli.options import output_option
 
-from .options import domain_option, print_record, print_records, with_cloud
+from .options import domain_option, given, print_record, print_records, with_cloud
 
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
@@ -49,7 +49,11 @@ def ensure(cloud: Cloud, domain: str, output: str) -> None:
 
 @key.command()
 @click.option("--emergency", is_flag=True, help="Replace all keys once a second administrator confirms.")
-@click.option("--withdraw-previous", is_flag=True, help="With --emergency: invalidate every token of the old keys.")
+@click.option(
+    "--withdraw-previous/--keep-previous",
+    default=None,
+    help="With --emergency: whether to invalidate every token of the old keys. Default: yes, without --revoke-jti.",
+)
 @click.option("--revoke-jti", "revoke_jtis", multiple=True, help="With --emergency: a token ID to revoke. Repeatable.")
 @domain_option
 @output_option
@@ -60,7 +64,7 @@ def rotate(cloud: Cloud, domain: str, output: str, **body: Any) -> None:
     Example:  moorage delegation key rotate
     """
     domain = cloud.find_domain(domain)
-    status = cloud.request("POST", "oauth2", domain, "rotate-signing-key", body=body)["signing_key"]
+    status = cloud.request("POST", "oauth2", domain, "rotate-signing-key", body=given(body))["signing_key"]
     print_record(status, output)
     if body["emergency"]:
         command = f"moorage delegation key confirm {status['emergency']['rotation_id']} --domain {domain}"

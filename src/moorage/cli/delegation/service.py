@@ -42,8 +42,9 @@ def init(context: click.Context, /, directory: Path, dev: bool, **flags: Any) ->
     """
     from moorage.delegation import bootstrap
     from moorage.delegation.config import load_config
+    from moorage.delegation.config_file import CONFIG_NAME
 
-    path = directory / bootstrap.CONFIG_NAME
+    path = directory / CONFIG_NAME
     if not path.exists():
         config = bootstrap.write_config(directory, _config_options(flags, dev=dev), dev=dev)
     elif dev or any(context.get_parameter_source(name) is ParameterSource.COMMANDLINE for name in flags):
@@ -87,12 +88,6 @@ def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, 
             "trust_domain": flags["trust_domain"] or "dev.example",
             "workload_api_socket": flags["workload_api_socket"],
         },
-        "delegation": {
-            "cascade_app_cred": "true",
-            "audit_retention_days": 90,
-            "grace_period": 3600,
-            "actor_labels": "true",
-        },
     }
 
     if flags["workload_roles"]:
@@ -131,27 +126,6 @@ def check(config_path: Path) -> None:
 
     logs.configure_for_command()
     config = load_config(config_path)
-    if not config.delegation.cascade_app_cred:
-        click.echo(
-            "warning: delegation.cascade_app_cred: is off, so a grant outlives the application credential that created"
-            " it. Set it to true, which also disables the grants of credentials that are already deleted",
-            err=True,
-        )
-    if not config.delegation.actor_labels:
-        click.echo("note: delegation.actor_labels: is off, so `not role:actor:...` in a policy stops nobody", err=True)
-    if "audit_retention_days" not in config.delegation.model_fields_set:
-        click.echo(
-            "warning: delegation.audit_retention_days: is not set, so the audit log grows until its disk is full."
-            " Set it to more than the age of your oldest backup, or to 0 if you delete old files yourself",
-            err=True,
-        )
-    if "grace_period" not in config.delegation.model_fields_set:
-        click.echo(
-            "warning: delegation.grace_period: is not set, so removing a role or disabling a user for a moment can"
-            " disable their grants permanently."
-            " Set it to 3600 to pause them for an hour first, or to 0 to keep this behavior",
-            err=True,
-        )
     run(
         server.check(
             config, lambda name: click.echo(f"ok: {name}"), lambda text: click.echo(f"warning: {text}", err=True)

@@ -33,10 +33,11 @@ def stacks(cloud: Cloud, service: str, trustee: str, output: str) -> None:
 
     Example:  moorage delegation stacks -o json
     """
+    from moorage.delegation.admin.ceiling import ceiling_of_service
     from moorage.delegation.admin.stacks import report, trusts_of
 
     cloud.project_id()  # rejects any other scope
-    ceiling = cloud.find_service(service)["max_role_ids"]
+    ceiling = ceiling_of_service(cloud.find_service(service))
     trusts = trusts_of(cloud, trustee)
     if not trusts and trustee != _DEFAULT_TRUSTEE:  # that user may be deleted once no stack has a trust
         trusts = trusts_of(cloud, cloud.lookup().user("--trustee", trustee))

@@ -9,8 +9,14 @@ from keystoneauth1.exceptions import ClientException
 
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject
+from moorage.delegation.roles import Ceiling
 
 from .cloud import Cloud
+
+
+def ceiling_of_service(service: JsonObject) -> Ceiling:
+    """The ceiling of an entry of `/v4/delegatable-services`."""
+    return Ceiling(service["max_role_ids"], service.get("unlimited_roles", False))
 
 
 def ceiling_of(client: JsonObject) -> list[str]:
@@ -27,11 +33,11 @@ def role_names(cloud: Cloud) -> dict[str, str]:
 def edit_ceiling(
     current: Collection[str], add: Collection[str], remove: Collection[str], names: Mapping[str, str]
 ) -> list[str]:
-    """Return the roles to send. An empty ceiling allows every role, so an edit neither starts nor ends with one."""
+    """Return the roles to send. An empty ceiling allows most roles, so an edit neither starts nor ends with one."""
     if not current:
         option = "--add-max-role" if add else "--remove-max-role"
-        fix = "To limit it, pass the whole ceiling, with one --max-role for each role that it may keep"
-        raise InputError(option, "the client has no ceiling and may hold every role", fix)
+        fix = "Pass the whole ceiling, with one --max-role for each role that it may hold"
+        raise InputError(option, "the client has no ceiling to edit", fix)
     kept = {id: names.get(id, id) for id in current}
     for role in remove:
         if role not in (*current, *map(names.get, current)):
@@ -40,7 +46,7 @@ def edit_ceiling(
             )
     roles = [id for id, name in kept.items() if id not in remove and name not in remove] + list(add)
     if not roles:
-        fix = "Use --disable to pause the client, or --unset max-role to allow every role"
+        fix = "Use --disable to pause the client, or --unset max-role to allow all roles but admin and service"
         raise InputError("--remove-max-role", "cannot remove the last role", fix)
     return roles
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache, partial
 
@@ -12,6 +12,7 @@ from keystoneauth1.exceptions import NotFound
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.delegation.grants.models import Lapse
+from moorage.delegation.roles import Ceiling
 
 from .cloud import Cloud
 from .heat_templates import Finding, needs_trust
@@ -29,7 +30,7 @@ def trusts_of(cloud: Cloud, trustee: str) -> list[JsonObject]:
     ]
 
 
-def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Collection[str]) -> list[JsonObject]:
+def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Ceiling) -> list[JsonObject]:
     stacks = list_stacks(cloud)
     lost = lost_roles(stacks, trusts, ceiling)
     lapses = OwnerLapses(cloud, trusts)
@@ -42,9 +43,7 @@ def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Collection[str])
     return [row for row in rows if row["notes"]]
 
 
-def lost_roles(
-    stacks: Sequence[JsonObject], trusts: Sequence[JsonObject], ceiling: Collection[str]
-) -> dict[str, list[str]]:
+def lost_roles(stacks: Sequence[JsonObject], trusts: Sequence[JsonObject], ceiling: Ceiling) -> dict[str, list[str]]:
     """The roles above the ceiling, by stack ID.
 
     Heat shows who created a stack, but not its trust. A user with more trusts than stacks has updated another user's
@@ -57,7 +56,7 @@ def lost_roles(
     by_project: dict[str, set[str]] = defaultdict(set)
     for trust in trusts:
         owner = (trust["project_id"], trust["trustor"])
-        roles = {role["name"] for role in trust["roles"] if ceiling and role["id"] not in ceiling}
+        roles = {role["name"] for role in trust["roles"] if not ceiling.allows(role["id"], role["name"])}
         by_owner[owner] |= roles
         if trust_counts[owner] > stack_counts[owner]:
             by_project[trust["project_id"]] |= roles

@@ -13,6 +13,7 @@ from moorage.core.errors import TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.models import utcnow
 
+from .ceiling import ceiling_of_service
 from .cloud import Cloud
 
 
@@ -83,8 +84,10 @@ def _obstacles(trust: JsonObject, service: JsonObject | None) -> Iterator[str]:
         yield "name the trustee's service with --map"
     elif not service["service_grants"]:
         yield "the service does not accept grants"
-    elif ceiling := service["max_role_ids"]:
-        yield from (f"the service may not hold {role['name']}" for role in trust["roles"] if role["id"] not in ceiling)
+    else:
+        ceiling = ceiling_of_service(service)
+        above = (role["name"] for role in trust["roles"] if not ceiling.allows(role["id"], role["name"]))
+        yield from (f"the service may not hold {name}" for name in above)
 
 
 def _differences(trust: JsonObject) -> Iterator[str]:

@@ -113,7 +113,7 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
 
     views = []
     for grant in grants:
-        view = grant.model_dump(mode="json", exclude={"loss", "federation"})
+        view = grant.model_dump(mode="json", exclude={"loss", "federation", "ends_with_credential"})
         view["paused_reason"] = paused.get(grant.id)
         view["grantee_name"] = names.get(grant.grantee_client_id or "")
         view["links"] = {"self": f"{url}/{grant.id}"}

@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
-from moorage.delegation.clients.models import Client
+from moorage.delegation.migrations import read_client
 from moorage.delegation.tokens.chain_revocations import ChainRevocation
 
 from .checkpoint import ChangeId, Checkpoint
@@ -111,8 +111,8 @@ def _add_revocation(history: History, name: str, target: str, content: JsonObjec
 
 def _client_change(event: JsonObject, in_backup: bool | None) -> ClientChange:
     content = details(event)
-    old = Client(**content["old"]) if content["old"] else None
-    return ClientChange(old, Client(**content["new"]), event["outcome"], in_backup)
+    old = read_client(content["old"]) if content["old"] else None
+    return ClientChange(old, read_client(content["new"]), event["outcome"], in_backup)
 
 
 def _creation(content: JsonObject) -> Creation:

@@ -34,6 +34,7 @@ from moorage.files import create_directory, sync_directory
 
 from . import index
 from .events import Event, Outcome, to_cadf
+from .retention_period import note_new_directory
 from .rollback import RollbackGuard
 from .stdout import StdoutCopy
 
@@ -61,6 +62,7 @@ class AuditLog:
             create_directory(directory, 0o700)
         if not (directory.is_dir() and os.access(directory, os.W_OK)):
             raise InputError("delegation.audit_directory", f"cannot write to {directory}", "Check its permissions")
+        note_new_directory(directory)
 
         self._directory = directory
         self._key = key

@@ -19,6 +19,7 @@ from moorage.delegation.models import (
     RoleReference,
     ServiceType,
 )
+from moorage.delegation.roles import Ceiling
 
 SERVICE_GRANT: Final = "urn:openstack:params:oauth:grant-type:service-grant"
 TOKEN_EXCHANGE: Final = "urn:ietf:params:oauth:grant-type:token-exchange"  # noqa: S105
@@ -43,7 +44,7 @@ class PublicPolicy(Record):
     cross_domain: bool = False
     """May act for users of other domains."""
     max_role_ids: Annotated[tuple[Name, ...], Field(max_length=100)] = ()
-    """The only roles that tokens may carry, implied ones included. Empty means no ceiling."""
+    """The only roles that tokens may carry, implied ones included. Empty means all but `admin` and `service`."""
     max_grant_lifetime: Annotated[int, Field(ge=60, le=_TEN_YEARS)] | None = None
     """Longest lifetime of a new grant, in seconds."""
     max_operation_lifetime: Annotated[int, Field(ge=1, le=_TEN_YEARS)] | None = None
@@ -57,6 +58,8 @@ class DelegationPolicy(PublicPolicy):
 
 class DelegatableService(PublicPolicy):
     client_id: str
+    unlimited_roles: bool = False
+    """Whether it may hold `admin` and `service` although it has no ceiling."""
 
 
 _NO_DELEGATION: Final = DelegationPolicy()
@@ -76,10 +79,17 @@ class Client(Record):
     spiffe_ids: tuple[str, ...] = ()
     service_types: tuple[str, ...] = ()
     delegation: DelegationPolicy | None = None
+    unlimited_roles: bool = False
+    """Whether it may hold `admin` and `service` although it has no ceiling. A client that already had these roles keeps
+    them until a request sets `max_role_ids`. No request can turn this on."""
 
     @property
     def policy(self) -> DelegationPolicy:
         return self.delegation or _NO_DELEGATION
+
+    @property
+    def ceiling(self) -> Ceiling:
+        return Ceiling(self.policy.max_role_ids, self.unlimited_roles)
 
     def serves(self, domain_id: str) -> bool:
         """Whether the client may act for users of a domain."""

@@ -113,7 +113,11 @@ async def list_clients(ctx: Context, caller: Caller, domain_id: str) -> list[Cli
 async def list_delegatable_services(ctx: Context, caller: Caller) -> list[DelegatableService]:
     await ctx.policy.enforce("delegatable_service:list", caller, {})
     services = [
-        DelegatableService(client_id=client.client_id, **client.policy.model_dump(exclude={"token_rate_limit"}))
+        DelegatableService(
+            client_id=client.client_id,
+            unlimited_roles=client.unlimited_roles,
+            **client.policy.model_dump(exclude={"token_rate_limit"}),
+        )
         for client in await ctx.clients.all()
         if client.delegation and client.serves(caller.user_domain_id)
     ]

@@ -10,8 +10,10 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Final
 
+import orjson
 import structlog
 
+from moorage.delegation.migrations import read_client
 from moorage.delegation.spiffe.ids import SpiffeId
 from moorage.delegation.store.base import Store, Transaction, iterate
 
@@ -23,7 +25,7 @@ _log = structlog.get_logger(__name__)
 
 @lru_cache(maxsize=1024)
 def _parse(value: bytes) -> Client:
-    return Client.model_validate_json(value)
+    return read_client(orjson.loads(value))
 
 
 class ClientRepository:

@@ -48,6 +48,8 @@ def apply_update(client: Client, update: ClientUpdate, ceiling: tuple[str, ...] 
         values["delegation"] = DelegationPolicy.model_validate(policy)
         if "grant_types" not in update.model_fields_set:
             values["grant_types"] = sorted({*client.grant_types, *_needed_grant_types(values["delegation"])})
+    if ceiling is not None:
+        values["unlimited_roles"] = False
     return Client.model_validate(values)
 
 

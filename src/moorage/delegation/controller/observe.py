@@ -13,7 +13,7 @@ from moorage.openstack.identity.tokens import Tokens
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Index
 
-from .credentials import read_credentials
+from .credentials import Credentials, read_credentials
 from .errors import ReconcileError
 from .health import check_service
 from .registry import Registry
@@ -22,19 +22,21 @@ from .types import KIND
 
 BY_MARKER: Final = Index(KIND.resource, "marker", lambda obj: [marker(obj["metadata"]["uid"])])
 _TOKENS: Final[WeakKeyDictionary[Sessions, Tokens]] = WeakKeyDictionary()
+_LAST_CREDENTIALS: Final[WeakKeyDictionary[Sessions, dict[Key, tuple[str, Credentials]]]] = WeakKeyDictionary()
+"""The UID of each resource, and the credentials that were last read for it."""
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
+        _LAST_CREDENTIALS.get(ctx.http, {}).pop(key, None)
         return None
 
     state = Observed(KIND.parse(obj))
     spec = state.service.spec
-    secret = Key(key.namespace, spec.credentials_secret_ref.name)
     tokens = _TOKENS.setdefault(ctx.http, Tokens(ctx.clock))
     try:
-        credentials = read_credentials(secret, ctx.cache.get(SECRETS, secret))
+        credentials = _credentials(ctx, state)
     except ReconcileError as error:
         return replace(state, failure=error.outcome)
 
@@ -43,6 +45,22 @@ async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
     if state.deleting:
         return state
     return replace(state, service_check=await check_service(ctx, state, registry, credentials))
+
+
+def _credentials(ctx: ReconcileContext, state: Observed) -> Credentials:
+    """Read the resource's Secret. One sync often prunes both, so a deletion may use the credentials last read."""
+    service = state.service
+    secret_key = Key(service.key.namespace, service.spec.credentials_secret_ref.name)
+    secret = ctx.cache.get(SECRETS, secret_key)
+    remembered = _LAST_CREDENTIALS.setdefault(ctx.http, {})
+
+    uid, last = remembered.get(service.key, ("", None))
+    if state.deleting and secret is None and last and uid == service.metadata.uid:
+        return last
+
+    credentials = read_credentials(secret_key, secret)
+    remembered[service.key] = service.metadata.uid, credentials
+    return credentials
 
 
 async def _with_client(ctx: ReconcileContext, state: Observed, registry: Registry) -> Observed:

@@ -11,6 +11,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import redact
 from moorage.delegation.clients.models import Client
 from moorage.delegation.errors import UNKNOWN_DOMAIN
+from moorage.delegation.migrations import read_client
 from moorage.http.client import Call, Calls
 from moorage.http.endpoint import Response
 from moorage.http.errors import HttpError
@@ -91,7 +92,7 @@ class Registry(Identity):
 def _parse(response: Response, secrets: Collection[str]) -> Client | None:
     if response.status in (200, 201):
         with suppress(*_MALFORMED):
-            return Client.model_validate(wire.loads(response.body)["oauth2_client"])
+            return read_client(wire.loads(response.body)["oauth2_client"])
 
     message = _error_message(response)
     # A 404 from a proxy or a wrong path does not prove that the client is gone.

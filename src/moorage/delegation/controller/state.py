@@ -32,6 +32,11 @@ def retained_marker(service: DelegatableService) -> str:
     return f"Retained by a deleted DelegatableService ({json_digest(str(service.key))})"
 
 
+def disabled_marker(service: DelegatableService) -> str:
+    """The same for a client that the deletion disabled, and that the recreated resource therefore enables."""
+    return f"Disabled by the deletion of its DelegatableService ({json_digest(str(service.key))})"
+
+
 @dataclass(frozen=True, slots=True)
 class Write:
     action: Literal["Created", "Updated", "Adopted", "Deleted"]

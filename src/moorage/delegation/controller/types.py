@@ -8,7 +8,14 @@ from moorage.delegation.spiffe.ids import MAX_LENGTH
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
-from moorage.schema.status import HEALTH_COLUMN, HealthStatus, health_field, last_handled_field
+from moorage.schema.status import (
+    HEALTH_COLUMN,
+    HealthStatus,
+    HeldChangeStatus,
+    health_field,
+    held_change_field,
+    last_handled_field,
+)
 
 GROUP: Final = "delegation.moorage.internal"
 FINALIZER: Final = f"{GROUP}/client"
@@ -73,7 +80,11 @@ class Spec(Model):
         example=["spiffe://cloud.example/service/heat"],
     )
     display_name: str | None = field(None, doc="Name that users see. Defaults to name.", min_length=1, max_length=128)
-    enabled: bool = field(True, doc="Whether the client may authenticate. Turning this off is reversible.")
+    enabled: bool | None = field(
+        None,
+        doc="Whether the client may authenticate. Turning this off is reversible."
+        " If unset, a new client is enabled and a disabled one stays disabled.",
+    )
     service_grants: bool = field(False, doc="Whether the service may redeem grants.")
     on_behalf_of: bool = field(False, doc="Whether the service may exchange users' tokens.")
     cross_domain: bool = field(False, doc="Whether the service may act for users of other domains.")
@@ -84,7 +95,7 @@ class Spec(Model):
         None,
         doc=(
             "The only roles that tokens may carry; list implied ones too."
-            " A grant left with no role is paused. Unset means no ceiling."
+            " A grant left with no role is paused. Unset means all roles but admin and service."
         ),
         min_items=1,
         max_items=100,
@@ -100,9 +111,10 @@ class Spec(Model):
         None, doc="Enabled grants to this service allowed per project.", minimum=1, maximum=_MAX_COUNT
     )
     token_rate_limit: TokenRateLimit | None = field(None, doc="Token requests allowed per node.")
-    deletion_policy: Literal["Retain", "Delete"] = field(
+    deletion_policy: Literal["Retain", "Orphan", "Delete"] = field(
         "Retain",
-        doc="Whether deleting this resource deletes the client. Deleting a client permanently disables its grants.",
+        doc="The effect of deleting this resource. Retain disables the client and keeps its grants, Orphan leaves it"
+        " working, and Delete deletes it, which permanently disables its grants.",
     )
 
 
@@ -111,6 +123,7 @@ class Status(Model):
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     health: HealthStatus | None = health_field()
+    held_change: HeldChangeStatus | None = held_change_field()
     last_handled_reconcile_at: str | None = last_handled_field()
     observed_generation: int | None = field(None, doc="Generation that this status describes.", format="int64")
     client_id: str | None = field(None, alias="clientID", doc="ID of the client, which users name in grants.")

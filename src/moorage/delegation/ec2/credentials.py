@@ -24,7 +24,7 @@ from moorage.delegation.errors import ApiError, Unavailable, forbidden, not_foun
 from moorage.delegation.grants.creation import QuotaExceeded
 from moorage.delegation.grants.rules import is_held_by
 from moorage.delegation.models import Record
-from moorage.delegation.roles import effective_roles
+from moorage.delegation.roles import NO_CEILING, effective_roles
 from moorage.delegation.spiffe.ids import parse_id
 from moorage.delegation.store.base import Transaction, iterate
 from moorage.delegation.tokens.claims import Actor, Claims, GrantContext
@@ -136,9 +136,9 @@ async def _issue(ctx: Context, credential: Credential) -> IssuedToken:
     if grant is None or client is None or not is_held_by(grant, client):
         raise refused()
     service = AuthenticatedClient(client, parse_id(credential.actor.sub))
-    authorization = await authorize_grant(ctx, grant, credential.actor, (), RedemptionRequest(grant.id))
+    authorization = await authorize_grant(ctx, grant, credential.actor, NO_CEILING, RedemptionRequest(grant.id))
     client = await reload_client(ctx, service, grant.domain_id, SERVICE_GRANT)
-    roles = effective_roles(credential.role_ids, authorization.access.roles, client.policy.max_role_ids)
+    roles = effective_roles(credential.role_ids, authorization.access.roles, client.ceiling)
     if not roles:
         raise refused()
     narrowed = replace(authorization, access=replace(authorization.access, roles=roles))

@@ -9,13 +9,13 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from moorage.delegation.audit.events import Event
-from moorage.delegation.clients.models import SERVICE_GRANT, DelegationPolicy
+from moorage.delegation.clients.models import SERVICE_GRANT, Client, DelegationPolicy
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, forbidden, invalid_request
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.identity.models import Access, Named
 from moorage.delegation.models import utcnow
-from moorage.delegation.roles import expand, without_imitations
+from moorage.delegation.roles import NO_CEILING, Ceiling, expand, without_imitations
 from moorage.delegation.store.base import Transaction
 from moorage.delegation.workloads.models import WorkloadGrantee
 from moorage.delegation.workloads.rules import MAX_GRANTS_PER_NAME, build_grantee, within_ceiling
@@ -42,7 +42,8 @@ async def create_grant(
     request = request.normalized()
     rules.check_not_delegated(caller, ctx.config.delegation)
     rules.check_target(caller, request.project_id, ctx.config.delegation)
-    grantee, policy = await _find_grantee(ctx, caller, request)
+    grantee, client = await _find_grantee(ctx, caller, request)
+    policy = client.policy if client else DelegationPolicy()
     await ctx.keystone.check_clock()
     now = utcnow()
     limits = await _expiry_limits(ctx, caller, grantee, policy, now)
@@ -57,8 +58,12 @@ async def create_grant(
 
     if isinstance(grantee, WorkloadGrantee):
         roles = await _choose_workload_roles(ctx, caller, request, source_of_roles(older, grantee), access)
+    elif client:
+        roles = rules.choose_roles(request.roles, caller, access, client.ceiling, cap=cap_roles)
     else:
-        roles = rules.choose_roles(request.roles, caller, access, policy.max_role_ids, cap=cap_roles)
+        # A user has no ceiling, but gets a privileged role only if the request names it.
+        ceiling = NO_CEILING if request.roles else Ceiling()
+        roles = rules.choose_roles(request.roles, caller, access, ceiling, holder="by default, another user")
 
     grant = Grant(
         id=new_grant_id(for_workload=request.grantee_workload is not None, limited=bool(services)),
@@ -75,6 +80,7 @@ async def create_grant(
         description=request.description,
         created_at=now,
         created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),
+        ends_with_credential=bool(caller.app_cred_id) and ctx.config.delegation.cascade_app_cred,
     )
     await ctx.policy.enforce("service_grant:create", caller, grant.attributes())
     grant = grant.model_copy(update={"federation": await read_federation(ctx.keystone, grant, access)})
@@ -102,16 +108,16 @@ async def create_grant(
     return earlier or grant
 
 
-async def _find_grantee(ctx: Context, caller: Caller, request: GrantCreate) -> tuple[Grantee, DelegationPolicy]:
+async def _find_grantee(ctx: Context, caller: Caller, request: GrantCreate) -> tuple[Grantee, Client | None]:
     if request.grantee_workload:
-        return build_grantee(request.grantee_workload, ctx.config), DelegationPolicy()
+        return build_grantee(request.grantee_workload, ctx.config), None
     if request.grantee_user_id:
-        return await _find_user(ctx, caller, request.grantee_user_id), DelegationPolicy()
+        return await _find_user(ctx, caller, request.grantee_user_id), None
     client = await ctx.clients.get(request.grantee_client_id or "")
     if client is None or not (client.serves(caller.user_domain_id) and client.may_use(SERVICE_GRANT)):
         message = "grantee_client_id: no such service accepts grants; choose one from /v4/delegatable-services"
         raise ApiError(404, "not_found", message)
-    return ClientGrantee(client_id=client.client_id, client_domain_id=client.domain_id), client.policy
+    return ClientGrantee(client_id=client.client_id, client_domain_id=client.domain_id), client
 
 
 async def _find_user(ctx: Context, caller: Caller, user_id: str) -> UserGrantee:
@@ -133,7 +139,7 @@ async def _choose_workload_roles(
         raise forbidden("policy does not allow workload_grant:create; by default, it needs a stored member role")
 
     ceiling = within_ceiling(held, ctx.config.workloads)
-    if not ceiling:  # choose_roles would take this for the absence of a ceiling
+    if not ceiling:  # an empty Ceiling would be the default one
         raise forbidden("roles: a workload may hold none of your roles on the project", "role_above_ceiling")
 
     if older and not request.roles:
@@ -142,7 +148,7 @@ async def _choose_workload_roles(
         if not ceiling:
             raise invalid_request(f"roles: you can grant none of those of the older grant {older.id}; name the roles")
 
-    return rules.choose_roles(request.roles, caller, access, ceiling, holder="a workload")
+    return rules.choose_roles(request.roles, caller, access, Ceiling(ceiling), holder="a workload")
 
 
 async def _expiry_limits(

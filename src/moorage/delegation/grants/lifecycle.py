@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import AsyncIterable, Collection
+from collections.abc import AsyncIterable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -19,6 +19,7 @@ from moorage.delegation.errors import Unavailable
 from moorage.delegation.identity.caller import AuthType, Caller
 from moorage.delegation.identity.models import Access, ImpliedRoles, Roles, UserOnProject
 from moorage.delegation.models import utcnow
+from moorage.delegation.roles import NO_CEILING, Ceiling
 from moorage.delegation.store.base import Transaction, transact
 from moorage.delegation.workloads.models import WorkloadGrantee
 from moorage.delegation.workloads.rules import paused_reason, within_ceiling
@@ -27,7 +28,7 @@ from .federation import has_lapsed, read_federation
 from .grace import judge
 from .models import DisabledReason, Federation, Grant, Loss
 from .repository import ALL_GRANTS, index
-from .rules import LAPSED, ROLES_LOST, Refusal, check_record, evaluate, permanent, suspended
+from .rules import LAPSED, ROLES_LOST, Refusal, check_record, evaluate, permanent, required_credential, suspended
 
 _log = structlog.get_logger(__name__)
 
@@ -37,7 +38,7 @@ class _Reading(NamedTuple):
     federation: Federation | None
 
 
-async def granted_access(ctx: Context, grant: Grant, ceiling: Collection[str]) -> Access | Refusal:
+async def granted_access(ctx: Context, grant: Grant, ceiling: Ceiling) -> Access | Refusal:
     """Return the grantor's live access, reduced to what the grant confers. Pause or disable the grant if it is lost."""
     await ctx.keystone.check_clock()
     if refusal := check_record(grant, time.time()):
@@ -50,7 +51,7 @@ async def granted_access(ctx: Context, grant: Grant, ceiling: Collection[str]) -
 
 
 async def _update_state(
-    ctx: Context, grant: Grant, ceiling: Collection[str], reading: _Reading, *, sweeping: bool
+    ctx: Context, grant: Grant, ceiling: Ceiling, reading: _Reading, *, sweeping: bool
 ) -> Access | Refusal:
     """Pause, resume or disable a grant according to what Keystone returned."""
     result, federation = reading
@@ -96,7 +97,7 @@ async def _record_loss(ctx: Context, grant: Grant, loss: Loss | None) -> None:
         metrics.GRANTS_PAUSED.labels(loss.paused_reason).inc()
 
 
-async def _read_access(ctx: Context, grant: Grant, ceiling: Collection[str], implied: ImpliedRoles) -> _Reading:
+async def _read_access(ctx: Context, grant: Grant, ceiling: Ceiling, implied: ImpliedRoles) -> _Reading:
     access = await ctx.keystone.access(grant.subject)
     federation = await read_federation(ctx.keystone, grant, access)
 
@@ -107,12 +108,12 @@ async def _read_access(ctx: Context, grant: Grant, ceiling: Collection[str], imp
 
 
 async def _reduce_access(
-    ctx: Context, grant: Grant, access: Access, ceiling: Collection[str], implied: ImpliedRoles
+    ctx: Context, grant: Grant, access: Access, ceiling: Ceiling, implied: ImpliedRoles
 ) -> Access | Refusal:
     roles = evaluate(grant, access, implied, ceiling, ctx.config.delegation)
     if isinstance(roles, Refusal):
         return roles
-    credential_id = grant.created_via.app_cred_id if ctx.config.delegation.cascade_app_cred else None
+    credential_id = required_credential(grant, ctx.config.delegation)
     if credential_id and not await ctx.keystone.application_credential(grant.grantor_user_id, credential_id):
         return permanent("revoked")
 
@@ -132,7 +133,7 @@ async def preview_access(ctx: Context, grant: Grant) -> Access | Refusal:
     if refusal := check_record(grant, time.time()):
         return refusal
 
-    reading = await _read_access(ctx, grant, (), await ctx.keystone.implied_roles.get())
+    reading = await _read_access(ctx, grant, NO_CEILING, await ctx.keystone.implied_roles.get())
     return reading.result
 
 
@@ -208,14 +209,14 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
         authority = (
             grant.subject,
             *grant.role_ids,
-            grant.created_via.app_cred_id,
+            required_credential(grant, ctx.config.delegation),
             grant.workload and grant.id,
             grant.federation,
         )
         try:
             if authority not in results:
-                results[authority] = await _read_access(ctx, grant, (), implied)
-            result = await _update_state(ctx, grant, (), results[authority], sweeping=sweeping)
+                results[authority] = await _read_access(ctx, grant, NO_CEILING, implied)
+            result = await _update_state(ctx, grant, NO_CEILING, results[authority], sweeping=sweeping)
             if isinstance(result, Access) and result.user and result.project:
                 await ctx.grants.record_names(grant, result.user.name, result.project.name)
         except Unavailable as error:

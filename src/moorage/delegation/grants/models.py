@@ -128,6 +128,8 @@ class Grant(Record):
     """The API shows only its reason. Older releases ignore this field, and drop it when they write the record."""
     federation: SkipJsonSchema[Federation | None] = None
     """The API shows only its lapse. Older releases drop this field too, and the next check fills it in again."""
+    ends_with_credential: SkipJsonSchema[bool] = False
+    """Whether `cascade_app_cred` was on when an application credential created it. The API does not show this."""
 
     @computed_field  # type: ignore[prop-decorator]
     @property
@@ -194,7 +196,8 @@ class GrantCreate(RequestBody):
     grantee_user_id: Name | None = None
     grantee_workload: WorkloadRequest | None = Field(default=None, exclude=True)
     roles: Annotated[tuple[RoleReference, ...], Field(min_length=1, max_length=100)] | None = None
-    """Defaults to all of the caller's roles that the grantee may hold, within those of a workload's older grant."""
+    """Defaults to all of the caller's roles that the grantee may hold, within those of a workload's older grant.
+    Another user gets `admin` and `service` only by name."""
     role_ids: Annotated[tuple[Name, ...], Field(min_length=1, max_length=100)] | None = Field(
         default=None, exclude=True
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final, Literal
@@ -13,7 +13,7 @@ from moorage.delegation.errors import ApiError, forbidden, invalid_request
 from moorage.delegation.identity.caller import AuthType, Caller
 from moorage.delegation.identity.models import Access, ImpliedRoles, Named, Roles
 from moorage.delegation.models import RoleReference
-from moorage.delegation.roles import effective_roles, expand, resolve_role
+from moorage.delegation.roles import Ceiling, effective_roles, expand, resolve_role
 
 from .models import ClientGrantee, DisabledReason, Grant, LossReason, Missing, PausedReason
 
@@ -89,7 +89,7 @@ def delegable_roles(caller: Caller, access: Access) -> Roles:
     if not access.enabled:
         raise forbidden("project_id: the project, the user or one of their domains is disabled", "project_disabled")
     # The token's roles matter too: an application credential may have fewer than its user.
-    held = effective_roles(caller.roles, access.roles, ())
+    held = effective_roles(caller.roles, access.roles)
     if not held:
         raise forbidden(
             "roles: you have no stored role assignment on this project; roles that exist only during a federated "
@@ -103,7 +103,7 @@ def choose_roles(
     requested: Sequence[RoleReference] | None,
     caller: Caller,
     access: Access,
-    ceiling: Collection[str],
+    ceiling: Ceiling,
     *,
     cap: bool = False,
     holder: str = "this service",
@@ -145,8 +145,18 @@ def check_record(grant: Grant, now: float) -> Refusal | None:
     return permanent("expired") if grant.expires_at and int(grant.expires_at.timestamp()) <= now else None
 
 
+def required_credential(grant: Grant, options: DelegationOptions) -> str | None:
+    """The ID of the application credential whose deletion disables a grant, if there is one.
+
+    A grant that was created without the cascade may have outlived its credential on purpose, after a rotation. Only a
+    written option ends it.
+    """
+    cascades = options.cascade_app_cred if options.is_written("cascade_app_cred") else grant.ends_with_credential
+    return grant.created_via.app_cred_id if cascades else None
+
+
 def evaluate(
-    grant: Grant, access: Access, implied: ImpliedRoles, ceiling: Collection[str], options: DelegationOptions
+    grant: Grant, access: Access, implied: ImpliedRoles, ceiling: Ceiling, options: DelegationOptions
 ) -> Roles | Refusal:
     """Return the roles that a grant confers, given the grantor's live access."""
     if access.user is None or access.user_domain is None:
@@ -160,7 +170,7 @@ def evaluate(
         return suspended("project_disabled")
     if not options.allow_foreign_domain_target and grant.project_domain_id != grant.domain_id:
         return Refusal("foreign_domain")
-    held = effective_roles(expand(grant.role_ids, implied), access.roles, ())
+    held = effective_roles(expand(grant.role_ids, implied), access.roles)
     if not held:
         return ROLES_LOST
     return effective_roles(held, held, ceiling) or Refusal("role_above_ceiling")
@@ -174,5 +184,7 @@ def check_client(grant: Grant, client: Client, implied: ImpliedRoles) -> PausedR
         return "service_grants_off"
     if not client.serves(grant.domain_id):
         return "cross_domain_off"
-    ceiling = client.policy.max_role_ids
-    return "role_above_ceiling" if ceiling and expand(grant.role_ids, implied).isdisjoint(ceiling) else None
+
+    names = {role.id: role.name for role in grant.roles}
+    has_role = any(client.ceiling.allows(id, names.get(id, "")) for id in expand(grant.role_ids, implied))
+    return None if has_role else "role_above_ceiling"

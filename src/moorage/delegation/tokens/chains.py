@@ -73,7 +73,7 @@ async def chain_access(ctx: Context, chain: Chain) -> tuple[Access, list[float]]
     if owners != [subject.user_domain_id, subject.project_domain_id]:  # confines a stolen key to its domain's users
         raise InvalidToken("the user or the project belongs to another domain")
 
-    roles = effective_roles(chain.roles, access.roles, ())
+    roles = effective_roles(chain.roles, access.roles)
     if not roles:
         raise InvalidToken("the user has no stored assignment of the token's roles")
     return replace(access, roles=roles), await _credential_deadlines(ctx, chain)

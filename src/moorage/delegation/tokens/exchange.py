@@ -38,7 +38,7 @@ async def exchange(ctx: Context, service: AuthenticatedClient, domain_id: str, r
     if time.time() >= operation_end:
         raise invalid_grant("operation lifetime exhausted; a new token from the user is needed")
 
-    roles = effective_roles(chain.roles, access.roles, client.policy.max_role_ids)
+    roles = effective_roles(chain.roles, access.roles, client.ceiling)
     if not roles:
         raise forbidden("this client may hold none of the user's roles", "access_denied")
 

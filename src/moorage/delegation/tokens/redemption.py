@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
@@ -18,7 +18,7 @@ from moorage.delegation.grants.limits import check_restore
 from moorage.delegation.grants.models import Grant
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.models import utcnow
-from moorage.delegation.roles import narrow_roles
+from moorage.delegation.roles import NO_CEILING, Ceiling, narrow_roles
 
 from .audience import narrow_audience
 from .claims import Actor, GrantContext
@@ -36,9 +36,9 @@ async def redeem_as_service(
     if grant is None or grant.domain_id != domain_id or not rules.is_held_by(grant, client):
         raise _unknown_grant()
     actor = Actor(client_id=client.client_id, sub_type="spiffe", sub=str(service.spiffe_id))
-    authorization = await authorize_grant(ctx, grant, actor, client.policy.max_role_ids, request)
+    authorization = await authorize_grant(ctx, grant, actor, client.ceiling, request)
     current = await reload_client(ctx, service, domain_id, SERVICE_GRANT)
-    if current.policy.max_role_ids != client.policy.max_role_ids:
+    if current.ceiling != client.ceiling:
         return await redeem_as_service(ctx, replace(service, client=current), domain_id, request)
     return await issue_for_grant(ctx, grant.id, authorization, service.caller)
 
@@ -50,13 +50,14 @@ async def redeem_as_user(ctx: Context, caller: Caller, domain_id: str, request: 
     may_reach_domain = caller.user_domain_id == domain_id or options.cross_domain_human_grantees
     if grant is None or (grant.domain_id, grant.grantee_user_id) != (domain_id, caller.user_id) or not may_reach_domain:
         raise _unknown_grant()
-    authorization = await authorize_grant(ctx, grant, Actor(sub_type="user_id", sub=caller.user_id), (), request)
+    actor = Actor(sub_type="user_id", sub=caller.user_id)
+    authorization = await authorize_grant(ctx, grant, actor, NO_CEILING, request)
     authorization = replace(authorization, deadlines=[*authorization.deadlines, caller.expires_at])
     return await issue_for_grant(ctx, grant.id, authorization, caller)
 
 
 async def authorize_grant(
-    ctx: Context, grant: Grant, actor: Actor, ceiling: Collection[str], request: RedemptionRequest
+    ctx: Context, grant: Grant, actor: Actor, ceiling: Ceiling, request: RedemptionRequest
 ) -> Authorization:
     """Check a grant against Keystone and apply the requested narrowing."""
     access = await granted_access(ctx, grant, ceiling)

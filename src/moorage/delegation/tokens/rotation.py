@@ -27,8 +27,13 @@ class RotateBody(RequestBody):
     emergency: bool = False
     """Stage a rotation that another administrator must confirm within 15 minutes."""
     revoke_jtis: TokenIds = ()
-    withdraw_previous: bool = False
-    """Stop publishing the old keys at once. Only this invalidates tokens forged with a stolen key."""
+    withdraw_previous: bool | None = None
+    """Stop publishing the old keys at once. Only this invalidates tokens forged with a stolen key. An emergency
+    rotation does so by default, unless this request has `revoke_jtis`."""
+
+    @property
+    def withdraws(self) -> bool:
+        return not self.revoke_jtis if self.withdraw_previous is None else self.withdraw_previous
 
     @model_validator(mode="after")
     def _check(self) -> Self:
@@ -79,7 +84,7 @@ async def rotate_key(ctx: Context, caller: Caller, domain_id: str, request: Rota
         staged_by=caller.user_id,
         expires_at=int(time.time()) + _CONFIRMATION_SECONDS,
         revoke_jtis=request.revoke_jtis,
-        withdraw_previous=request.withdraw_previous,
+        withdraw_previous=request.withdraws,
     )
     return await _change(
         ctx, caller, domain_id, "signing_key.stage_emergency", lambda old: old.model_copy(update={"emergency": staged})

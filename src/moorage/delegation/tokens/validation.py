@@ -15,7 +15,7 @@ from moorage.delegation.grants.limits import check_restore
 from moorage.delegation.grants.rules import Refusal
 from moorage.delegation.identity.caller import AuthType, Caller, caller_from_keystone
 from moorage.delegation.identity.models import Access
-from moorage.delegation.roles import effective_roles, to_scope, without_imitations
+from moorage.delegation.roles import NO_CEILING, effective_roles, to_scope, without_imitations
 
 from .audience import covers, parse_audience
 from .chains import chain_access, chain_from_claims
@@ -48,7 +48,7 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
             raise InvalidToken("expired too long ago, or with its application credential")
 
     # Keep the signed names: a role that was renamed since must not gain meaning.
-    roles = effective_roles(access.roles, claims.roles, client.policy.max_role_ids if client else ())
+    roles = effective_roles(access.roles, claims.roles, client.ceiling if client else NO_CEILING)
 
     # While nodes differ in the setting, losing a label would let the actor past a policy's rule.
     is_labeled = ctx.config.delegation.actor_labels or claims.has_labels
@@ -84,7 +84,7 @@ async def _grant_access(ctx: Context, claims: Claims, grant_id: str) -> Access:
         raise InvalidToken("the grant was deleted")
     if claims.workload != (grant.workload and str(grant.workload)):
         raise InvalidToken("the grant is for another grantee")
-    access = await granted_access(ctx, grant, ceiling=())
+    access = await granted_access(ctx, grant, NO_CEILING)
     if isinstance(access, Refusal):
         raise InvalidToken(f"the grant is disabled ({access.cause})")
 

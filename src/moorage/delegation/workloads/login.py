@@ -14,6 +14,7 @@ from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.grants.models import Grant
 from moorage.delegation.identity.caller import AuthType, Caller
 from moorage.delegation.ratelimit import REFUSAL_LIMIT, Limit
+from moorage.delegation.roles import NO_CEILING
 from moorage.delegation.spiffe.assertions import Assertion, verify_assertion, verify_signature
 from moorage.delegation.tokens.claims import Actor
 from moorage.delegation.tokens.redemption import authorize_grant, issue_for_grant
@@ -183,7 +184,7 @@ async def _redeem_oldest(
 
     for grant in grants:
         try:
-            authorization = await authorize_grant(ctx, grant, actor, (), RedemptionRequest(grant.id))
+            authorization = await authorize_grant(ctx, grant, actor, NO_CEILING, RedemptionRequest(grant.id))
             authorization = replace(authorization, evidence=_evidence(grant, token))
             ctx.limiter.charge(_project_bucket(workload), _login_limit(ctx))
             return await issue_for_grant(ctx, grant.id, authorization, _caller(workload))

@@ -94,6 +94,9 @@ class WorkloadRequest(RequestBody):
     """Further top-level claims that the token must have."""
     keys: Annotated[tuple[PublicKey, ...], Field(max_length=MAX_KEYS)] = ()
     """The public keys of an issuer that the cloud does not list, such as a Kubernetes cluster."""
+    any_ref: bool = Field(default=False, exclude=True)
+    """Accept a GitHub or GitLab job on any branch or tag. Otherwise the subject or a claim must name one, or the claim
+    `ref_protected` must be `true`."""
 
 
 class WorkloadGrantee(Record):

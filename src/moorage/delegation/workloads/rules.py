@@ -19,6 +19,8 @@ from .keys import load_key
 from .models import WorkloadGrantee, WorkloadRequest
 
 MAX_GRANTS_PER_NAME: Final = 5
+_REF_CLAIMS: Final = ("ref", "ref_path", "workflow_ref")
+"""These name the branch or tag of the job itself. `job_workflow_ref` names that of a called workflow."""
 _NESTED_CLAIM: Final = "kubernetes.io"
 _REGISTERED_CLAIMS: Final = ("iss", "sub", "aud", "exp", "iat", "nbf", "jti")
 
@@ -39,7 +41,24 @@ def build_grantee(request: WorkloadRequest, config: Config) -> WorkloadGrantee:
     )
     if problem := _issuer_problem(grantee, config) or _claims_problem(grantee) or _keys_problem(grantee):
         raise invalid_request(f"grantee_workload.{problem}")
+
+    if accepts_any_ref(grantee, config) and not request.any_ref:
+        raise invalid_request(
+            "grantee_workload.claims: the grant names no branch or tag, so anyone who can push could use it; add the"
+            " claim ref or ref_protected=true, or set any_ref (--any-ref) to accept every branch"
+        )
     return grantee
+
+
+def accepts_any_ref(grantee: WorkloadGrantee, config: Config) -> bool:
+    """Whether a grant to a GitHub or GitLab job matches the jobs of unprotected branches that it does not name."""
+    listed = config.listed_issuer(grantee.issuer)
+    if listed is None or listed.preset is None:
+        return False
+
+    # A subject is a list of NAME:VALUE pairs, and both platforms let a repository choose the names.
+    names = {*grantee.claims, *grantee.subject.split(":")[:-1:2]}
+    return names.isdisjoint(_REF_CLAIMS) and grantee.claims.get("ref_protected") != "true"
 
 
 def paused_reason(grantee: WorkloadGrantee, config: Config) -> Literal["workloads_off", "issuer_not_accepted"] | None:

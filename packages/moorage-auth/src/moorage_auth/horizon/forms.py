@@ -11,8 +11,11 @@ from django.utils.translation import gettext_lazy as _
 from horizon import forms, messages
 
 from moorage_auth.osc.client import Client
+from moorage_auth.transport import Json
 
 from . import api
+
+_PRIVILEGED_ROLES = ("admin", "service")
 
 
 class ServiceForm(forms.SelfHandlingForm):
@@ -83,10 +86,7 @@ class CreateGrantForm(ServiceForm):
         if any(service["max_role_ids"] for service in services):
             held = delegation.own_roles()  # a ceiling lists IDs, which Horizon's session lacks
 
-        self.roles_by_service = {
-            service["client_id"]: [held[id] for id in service["max_role_ids"] or held if id in held]
-            for service in services
-        }
+        self.roles_by_service = {service["client_id"]: _within_ceiling(held, service) for service in services}
 
     def clean(self) -> dict[str, Any]:
         data: dict[str, Any] = super().clean()
@@ -131,3 +131,11 @@ class EndOperationsForm(ServiceForm):
     def submit(self, delegation: Client, data: dict[str, Any]) -> str:
         delegation.revoke_operations(client_id=data["service"], user_id=self.request.user.id)
         return str(_("Ended the operations of %s. Log in again before you use it."))
+
+
+def _within_ceiling(held: dict[str, str], service: Json) -> list[str]:
+    """The names of the user's roles that a service may hold."""
+    if service["max_role_ids"]:
+        return [held[id] for id in service["max_role_ids"] if id in held]
+
+    return [name for name in held.values() if service.get("unlimited_roles") or name.lower() not in _PRIVILEGED_ROLES]

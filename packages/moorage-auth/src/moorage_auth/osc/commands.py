@@ -199,7 +199,6 @@ class CreateGrant(command.ShowOne):
 
         fields = _fields(grant, names)
         if workload:
-            self.app.stderr.write(workload_advice.open_to_any_ref(workload))
             self.app.stderr.write(workload_advice.rotating_keys(workload))
             self.app.stderr.write(missing_service_account(parsed_args))
             self._settings = workload_advice.settings(fields, workload)

@@ -65,20 +65,6 @@ def settings(fields: Json, grantee: Json) -> str:
     return _OTHER.format_map(fields)
 
 
-def open_to_any_ref(grantee: Json) -> str:
-    """Warn about a grant to a GitHub or GitLab job that anyone with push access could use."""
-    claims = grantee["claims"]
-    is_ci_job = "repository_owner_id" in claims or "namespace_id" in claims
-    names_ref = ":ref:" in grantee["subject"] or not claims.keys().isdisjoint({"ref", "ref_path", "workflow_ref"})
-    if not is_ci_job or names_ref or claims.get("ref_protected") == "true":
-        return ""
-
-    return (
-        "Warning: this grant names no branch or tag. Unless the job's environment is protected, anyone who can push"
-        " may use it. Delete it, and create it with --claim ref=REF or --claim ref_protected=true.\n"
-    )
-
-
 def rotating_keys(grantee: Json) -> str:
     """Warn about uploaded keys that a managed cluster's provider will replace."""
     if not (grantee["keys"] and _MANAGED_ISSUER.match(grantee["issuer"])):

@@ -51,6 +51,12 @@ def add_workload_options(parser: argparse.ArgumentParser) -> None:
         help="Further claim that the token must have (repeat for several)",
     )
     issuer.add_argument(
+        "--any-ref",
+        action="store_true",
+        default=None,
+        help="Accept a GitHub or GitLab job on any branch or tag, so that anyone who can push gets the access",
+    )
+    issuer.add_argument(
         "--keys",
         metavar="<file>",
         help="JSON Web Key Set with the public keys of an issuer that the cloud does not list",
@@ -60,12 +66,14 @@ def add_workload_options(parser: argparse.ArgumentParser) -> None:
 def workload_grantee(arguments: argparse.Namespace) -> Json | None:
     """Return the request's `grantee_workload`, or None without --workload."""
     if arguments.workload is None:
-        if stray := _given(arguments, *_CLUSTER_OPTIONS, *_ISSUER_OPTIONS, "--claim"):
+        if stray := _given(arguments, *_CLUSTER_OPTIONS, *_ISSUER_OPTIONS, "--claim", "--any-ref"):
             raise CommandError(f"{stray[0]}: applies only to a workload. Use --workload, or leave it out.")
         return None
 
     _check_form(arguments)
     grantee = {"name": arguments.workload, "claims": _claims(arguments.claim or [])}
+    if arguments.any_ref:
+        grantee["any_ref"] = True
 
     if arguments.kubeconfig:
         cluster = Cluster(arguments.kubeconfig, arguments.context)
