@@ -289,6 +289,10 @@ moorage/delegation/workloads/rules.py:
   functions: [accepts_any_ref]
 moorage/delegation/audit/retention_period.py:
   tests: [tests/delegation/audit/test_retention.py]
+  equivalent:
+    - reason: It only saves writing the same value again.
+      mutants:
+        - "record_written_period: if options.is_written('audit_retention_days') and days != _recorded(options.audit_directory): -> if options.is_written('audit_retention_days'):"
 moorage/delegation/migrations.py:
   tests: [tests/delegation/test_migrations.py]
 moorage/delegation/controller/omissions.py:

@@ -15,7 +15,7 @@ from tests.delegation.harness import running_service, spiffe_id
 from tests.delegation.static_keystone import ROLES, STATIC_CLOUD
 from tests.e2e import example as ldap_example
 from tests.fakes.pocketid import API_KEY, Fake, serving
-from tests.guarantees.delegation import AdministratorsOnly
+from tests.guarantees.delegation import AdministeredKeystone
 from tests.keystone.external.harness import LOOPBACK
 from tests.keystone.external.stub_cloud import StubCloud
 from tests.keystone.service.harness import LoopbackResolver, finished_job_status, rolled_out_status
@@ -135,7 +135,7 @@ async def running_servers(folder):
         async with (
             StubOpenStack(password="change-me-please") as openstack,
             serving(pocketid) as pocketid_url,
-            running_service(STATIC_CLOUD, folder / "delegation", facts=AdministratorsOnly()) as delegation,
+            running_service(STATIC_CLOUD, folder / "delegation", facts=AdministeredKeystone()) as delegation,
         ):
             openstack.federated.roles = {name: {"id": name, "name": name, "domain_id": None} for name in ROLES}
             yield Servers(openstack, directory, pocketid_url, delegation.public)
