@@ -99,6 +99,7 @@ FLUX = {"kustomize.toolkit.fluxcd.io/name": "cloud"}
         ("argo-confirms", {}, ARGO | {SYNC_OPTIONS: "Prune=confirm, Delete=confirm"}, False),
         ("argo-keeps", {}, ARGO | KEPT_NAMESPACE, False),
         ("flux", FLUX, {SYNC_OPTIONS: KEPT_NAMESPACE[SYNC_OPTIONS]}, True),
+        ("flux-label", FLUX | {"kustomize.toolkit.fluxcd.io/prune": "disabled"}, {}, False),
         ("flux-keeps", FLUX, KEPT_NAMESPACE, False),
     ],
 )

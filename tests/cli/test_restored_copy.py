@@ -6,14 +6,14 @@ from tests.cli.pocketid_harness import API_KEY, NAMESPACE, NAMESPACE_OBJECT, Har
 from tests.fakes.pocketid import Fake, running
 from tests.real.embedded import embedded
 
-from moorage.app.backup.restored_copy import MARKER, pause_if_restored, restored_resources
-from moorage.core.meta import Key
+from moorage.app.backup.restored_copy import MARKER, pause_if_restored, reaching_outside, restored_resources
+from moorage.app.connection.cluster import kind_named
+from moorage.app.connection.selection import Named
+from moorage.core.meta import Key, key_of
 from moorage.core.pause import PAUSE, is_paused
 from moorage.keystone.types.service import KIND as KEYSTONE
 
-pytestmark = pytest.mark.slow
-
-SERVER = {"embedded": None, "host": "127.0.0.1", "database": "keystone", "secretRef": {"name": "db"}}
+EMBEDDED = {"database": {"embedded": {}}}
 
 
 def resource(kind, name, **spec):
@@ -21,6 +21,7 @@ def resource(kind, name, **spec):
     return {"apiVersion": "pocketid.internal/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec}
 
 
+@pytest.mark.slow
 def test_rehearsal_does_not_enable_a_leaver(tmp_path):
     fake = Fake("2.17.0")
     copy = tmp_path / "copy"
@@ -60,29 +61,43 @@ def test_rehearsal_does_not_enable_a_leaver(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("spec", "paused"),
-    [({}, 0), ({"database": SERVER}, 2), ({"cache": {"servers": ["127.0.0.1:1"]}}, 2)],
-    ids=["embedded", "database server", "cache servers"],
+    ("spec", "running"),
+    [
+        (EMBEDDED, ["Keystone pocket-id/main", "KeystoneIdentityBackend pocket-id/corp"]),
+        ({"database": {"host": "127.0.0.1"}}, []),
+        (EMBEDDED | {"cache": {"servers": ["127.0.0.1:1"]}}, []),
+        (EMBEDDED | {"targetClusterRef": {"name": "edge"}}, []),
+    ],
 )
-def test_keystone_and_its_backends_are_paused_unless_self_contained(tmp_path, moorage, spec, paused):
+def test_only_a_self_contained_keystone_and_its_backends_keep_running(spec, running):
+    objects = [
+        resource("Keystone", "main", **spec),
+        resource("KeystoneIdentityBackend", "corp", keystoneRef={"name": "main"}),
+        resource("KeystoneIdentityBackend", "other", keystoneRef={"name": "main", "kind": "ExternalKeystone"}),
+        resource("ExternalKeystone", "main"),
+        resource("PocketIDInstance", "main", **EMBEDDED),
+        resource("KeystoneIdentityBackend", "waiting", keystoneRef={"name": "missing"}),
+        resource("Cinder", "missing", **EMBEDDED),
+    ]
+    stored = {Named(kind_named(obj["kind"]).resource, key_of(obj)): obj for obj in objects}
+
+    assert [str(named) for named in stored if named not in reaching_outside(stored)] == running
+
+
+@pytest.mark.slow
+def test_earlier_pause_outlasts_the_resumption(tmp_path, moorage):
     async def restore(client):
-        keystone = await client.get(KEYSTONE.resource, Key("openstack", "keystone"))
         await client.delete(KEYSTONE.resource, Key("openstack", "keystone"))
-        changed = keystone["spec"] | spec
-        changed["database"] = {name: value for name, value in changed["database"].items() if value is not None}
-        await client.create(
-            KEYSTONE.resource, {"metadata": {"name": "keystone", "namespace": "openstack"}, "spec": changed}
-        )
         await client.patch(BACKENDS, BACKEND, {"metadata": {"annotations": {PAUSE: "true"}}})
 
         (tmp_path / MARKER).touch()
         await pause_if_restored(client, tmp_path)
-        assert len(await restored_resources(client)) == paused
+        assert len(await restored_resources(client)) == 1
 
     async def restart(client):
         await pause_if_restored(client, tmp_path)
         assert await restored_resources(client) == {}
-        assert is_paused(await client.get(BACKENDS, BACKEND)), "a pause from before the backup stays"
+        assert is_paused(await client.get(BACKENDS, BACKEND))
 
     with embedded(tmp_path) as server:
         declare(server, [])

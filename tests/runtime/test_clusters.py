@@ -15,7 +15,7 @@ from moorage.kube.config import Connection
 from moorage.runtime.clusters import owners
 from moorage.runtime.clusters.deletion import gives_up
 from moorage.runtime.clusters.proxy import ProxiedHttp
-from moorage.runtime.clusters.registration import LABEL, connection_of, kubeconfig_for
+from moorage.runtime.clusters.registration import LABEL, connection_of, kubeconfig_for, lacks_namespaces
 
 KEY = Key("c5c3-clusters", "edge")
 SERVER = "https://127.0.0.1:1"
@@ -91,3 +91,15 @@ async def test_the_proxy_refuses_an_id_that_the_api_server_would_read_as_a_path(
             await proxy.server("http://keystone.team.svc.cluster.local:5000/v3").send(Call("DELETE", target), 1)
     finally:
         await proxy.close()
+
+
+def test_only_a_registration_can_lack_namespaces():
+    assert lacks_namespaces({"metadata": {"labels": {LABEL: "true"}}})
+    assert not lacks_namespaces({"metadata": {}})
+
+
+def test_a_missing_secret_or_an_undecodable_list_is_refused():
+    undecodable = {"metadata": {"labels": {LABEL: "true"}}, "data": {"namespaces": "/w=="}}
+    for registration in (None, undecodable):
+        with pytest.raises(InputError):
+            kubeconfig_for("team", KEY, registration)

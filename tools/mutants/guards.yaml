@@ -266,8 +266,8 @@ moorage/delegation/workloads/login.py:
 
 # Reading a backup
 moorage/app/backup/restored_copy.py:
-  tests: [tests/cli/test_restored_copy.py]
-  functions: [pause_if_restored, _is_self_contained_keystone, _keystone_of, restored_resources]
+  tests: [tests/cli/test_restored_copy.py::test_only_a_self_contained_keystone_and_its_backends_keep_running]
+  functions: [reaching_outside, _is_self_contained_keystone, _keystone_of]
 moorage/app/diagnostics/namespaces.py:
   tests: [tests/cli/test_installation.py]
   functions: [_is_prunable, _is_kept_by_argo, _is_kept_by_flux]

@@ -6,7 +6,7 @@ The restore leaves a marker. The first start replaces it with an annotation on e
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -33,13 +33,16 @@ async def pause_if_restored(client: Client, data: Path) -> None:
         return
 
     stored = await _resources(client)
-    self_contained = {named.key for named, obj in stored.items() if _is_self_contained_keystone(obj)}
-    for named, obj in stored.items():
-        if _keystone_of(obj) not in self_contained:
-            await annotate(client, named, obj, {RESTORED: "true"})
+    for named in reaching_outside(stored):
+        await annotate(client, named, stored[named], {RESTORED: "true"})
 
     (data / MARKER).unlink()
     sync_directory(data)
+
+
+def reaching_outside(stored: Mapping[Named, JsonObject]) -> list[Named]:
+    self_contained = {named.key for named, obj in stored.items() if _is_self_contained_keystone(obj)}
+    return [named for named, obj in stored.items() if _keystone_of(obj) not in self_contained]
 
 
 def _is_self_contained_keystone(obj: JsonObject) -> bool:

@@ -53,7 +53,7 @@ def _is_deployed(obj: JsonObject) -> bool:
 
 
 def _is_prunable(namespace: JsonObject) -> bool:
-    labels = namespace["metadata"].get("labels") or {}
+    labels = namespace["metadata"]["labels"]  # the API server always sets one
     if _FLUX_OWNER in labels:
         return not _is_kept_by_flux(namespace)
 

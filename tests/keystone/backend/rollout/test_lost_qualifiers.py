@@ -6,6 +6,7 @@ from tests.keystone.backend.harness import backend
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.keystone.backend.rollout.identity_gate import gate, record
 from moorage.keystone.backend.settings.assignments import assignments_of
+from moorage.keystone.backend.settings.compare.lost_qualifiers import restore_qualifiers
 from moorage.keystone.types.backend import KIND
 
 WEB = {"role": "member", "project": {"name": "web"}}
@@ -62,3 +63,24 @@ def test_lost_line_is_held_until_forced_and_delays_no_removal(field, old, lost):
 )
 def test_stated_and_unrelated_edits_are_not_held(old, new):
     assert gate(declared(new, previous=declared(old))).held is None
+
+
+def test_other_groups_and_entries_are_kept_as_declared():
+    def spec(*groups):
+        obj = backend("corp", "corp")
+        obj["spec"]["groups"] = list(groups) or None
+        return KIND.parse(obj).spec
+
+    def staff(item):
+        return {"name": "staff", "extraRoleAssignments": [item, WEB | {"role": "reader"}]}
+
+    added, later = {"name": "added"}, {"name": "later", "roleAssignments": [WEB]}
+    old = spec(staff(INHERITED), later, {"name": "changed", "roleAssignments": [WEB]})
+    changed = {"name": "changed", "extraRoleAssignments": [WEB]}
+
+    restored = restore_qualifiers(old, spec(added, staff(WEB), later, changed))
+    assert restored.groups == spec(added, staff(INHERITED), later, changed).groups
+    assert [edit.path for edit in restored.edits] == ["spec.groups[1].extraRoleAssignments[0].inherited"]
+
+    assert restore_qualifiers(old, spec()) == (None, [])
+    assert restore_qualifiers(spec(), old) == (old.groups, [])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple, TypeVar
 
@@ -64,16 +65,16 @@ def _restore(path: str, old: Sequence[Item], new: Sequence[Item], home: str) -> 
 def _lost(old: Item, new: Item, home: str) -> Iterator[tuple[str, str]]:
     """Yield the name and value of each lost qualifier, unless anything else has changed too."""
     before, after = _lines(old), _lines(new)
-    if not after.items() <= before.items():
+    if after.items() - before.items():
         return
 
-    defaults = {"inherited": "false", "project.domainName": home}
+    defaults = {"inherited": False, "project.domainName": home}
     for name in _EFFECTS:
         if name in before and name not in after and before[name] != defaults.get(name):
-            yield name, before[name]
+            yield name, json.dumps(before[name])
 
 
-def _lines(item: RoleAssignment | ExtraRoleAssignment) -> dict[str, str]:
+def _lines(item: RoleAssignment | ExtraRoleAssignment) -> dict[str, str | bool]:
     values = item.model_dump(by_alias=True, exclude_none=True)
-    values |= {f"project.{name}": value for name, value in values.pop("project", {}).items()}
-    return {name: str(value).lower() if isinstance(value, bool) else value for name, value in values.items()}
+    project = values.pop("project", {})
+    return values | {f"project.{name}": value for name, value in project.items()}
