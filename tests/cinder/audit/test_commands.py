@@ -77,9 +77,9 @@ def test_recent_operations_are_named_as_unjudged(fake, cinder):
 
 
 def test_other_drivers_are_not_compared(cinder):
-    _, report = cinder("audit", "--compare-storage")
+    status, report = cinder("audit", "--compare-storage")
 
-    assert (report["findings"], report["complete"], unchecked(report)) == ([], False, ["storage"])
+    assert (status, report["findings"], report["complete"], unchecked(report)) == (3, [], False, ["storage"])
 
 
 def test_a_dead_scheduler_is_not_asked_for_pools(fake, cinder):

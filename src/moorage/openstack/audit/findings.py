@@ -121,7 +121,7 @@ class Gap(NamedTuple):
     reason: str
 
 
-_UNREAD: Final = ("failed", "truncated", "limit", "not-checked")
+_UNREAD: Final = ("failed", "truncated", "limit", "not-checked", "unsupported")
 
 
 def failure_of(gaps: Sequence[Gap], access_advice: str) -> MoorageError | None:
