@@ -1,4 +1,4 @@
-"""Edits that bypassed admission, or that strand volumes."""
+"""Edits that bypassed admission."""
 
 import pytest
 from tests.cinder.harness import BACKEND, CINDER, cephx_key, deployed
@@ -23,26 +23,6 @@ async def mounted(harness, name):
 
 def restarted(harness):
     return [name for _, kind, name in harness.writes if kind == DEPLOYMENT.kind]
-
-
-@pytest.mark.parametrize(
-    ("type_", "edit", "volumes", "warned"),
-    [
-        ("rbd", {"pool": "other"}, 8, True),
-        ("rbd", {"pool": "other"}, 0, False),
-        ("rbd", {"user": "other"}, 8, False),
-        ("nfs", {"path": "/other"}, None, True),
-    ],
-)
-async def test_other_storage_emits_a_warning_unless_the_backend_is_empty(harness, type_, edit, volumes, warned):
-    await harness.attach("one", type_)
-    await harness.drive()
-    status = {"status": {"volumeService": {"volumes": volumes}}}
-    await harness.client.patch(BACKEND, harness.key("one"), status, subresource="status")
-    await harness.edit(BACKEND, "one", **{type_: edit})
-    await harness.drive()
-    assert harness.reasons("CinderBackend").count("VolumesStranded") == warned
-    assert (await harness.condition(BACKEND, "one", "Ready"))[0] == "True"
 
 
 @pytest.mark.slow

@@ -110,7 +110,6 @@ async def test_unusable_change_is_held_and_cannot_be_forced(harness, name, field
     ("name", "block", "field", "typo", "other"),
     [
         ("rbd-a", "rbd", "pool", "typo", "other"),
-        ("rbd-a", "rbd", "monitors", ["typo.test"], ["other.test"]),
         ("nfs-a", "nfs", "path", "/typo", "/other"),
         ("vault", "rbd", "pool", "typo", "other"),
     ],
@@ -142,13 +141,13 @@ async def test_forcing_one_key_does_not_force_the_next(harness):
         assert await force(harness, "rbd-a", held.revision) is None
 
 
-async def test_backup_export_is_tested_when_edited_but_not_when_replaced(harness):
-    for old, new in (("vault", "first"), ("first", "vault")):
-        await harness.client.delete(BACKUP_BACKEND, harness.key(old))
-        spec = {"cinderRef": {"name": "cinder"}, "type": "NFS", "nfs": {"server": "vault.test", "path": f"/{new}"}}
-        await harness.client.create(BACKUP_BACKEND, {"metadata": harness.key(new)._asdict(), "spec": spec})
-        await harness.drive()
-        assert (await harness.condition(BACKUP_BACKEND, new, "Ready"))[0] == "True"
+async def test_backup_export_is_tested_when_replaced_and_when_edited(harness):
+    await harness.client.delete(BACKUP_BACKEND, harness.key("vault"))
+    spec = {"cinderRef": {"name": "cinder"}, "type": "NFS", "nfs": {"server": "vault.test", "path": "/first"}}
+    await harness.client.create(BACKUP_BACKEND, {"metadata": harness.key("vault")._asdict(), "spec": spec})
+
+    held = await change(harness, "vault", "nfs.path", "/first")
+    assert await force(harness, "vault", held.revision) is None
 
     before = await harness.pod_inputs()
     assert (await change(harness, "vault", "nfs.path", "/typo")).fields == ("spec.nfs.path",)

@@ -36,6 +36,13 @@ def listed(findings):
     ("file", "spec", "path", "line", "written"),
     [
         (
+            "cinder/40-cinder.yaml",
+            {"openStackRelease": "2026.1", "image": {"tag": "28.0.0"}},
+            "spec.extraConfig[oslo_policy][enforce_new_defaults]",
+            'enforce_new_defaults: "false"',
+            {"extraConfig": {"oslo_policy": {"enforce_new_defaults": "false"}}},
+        ),
+        (
             KEYSTONE,
             {"database": SERVER | {"tls": CA}},
             "spec.database.tls.mode",

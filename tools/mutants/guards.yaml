@@ -198,6 +198,15 @@ moorage/cinder/audit/repairs/volumes.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
 moorage/cinder/audit/repairs/images.py:
   tests: [tests/cinder/audit/test_repair_conditions.py]
+moorage/cinder/scripts/monitors/stored_data.py:
+  tests: [tests/cinder/test_stored_data.py]
+  functions: [keeps_data, survey_pool, survey_export, _image_names]
+moorage/cinder/scripts/commands/check_storage.py:
+  tests: [tests/cinder/test_stored_data.py, tests/cinder/test_scripts.py]
+  functions: [stranding, main]
+moorage/openstack/lost_lines.py:
+  tests: [tests/openstack/test_lost_lines.py]
+  functions: [_lost_options, _lost_rules, _has_effect]
 moorage/cinder/scripts/patches/ceph_backups.py:
   tests: [tests/cinder/test_ceph_backups.py]
 moorage/cinder/scripts/patches/nfs_backups.py:

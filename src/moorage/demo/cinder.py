@@ -14,6 +14,7 @@ from pathlib import Path
 
 from moorage.app.connection.cluster import kind_named
 from moorage.app.machine.prerequisites import CEPH_20_IMAGES, DEMO_IMAGES
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.meta import Key
 from moorage.demo.cloud import SPACE, TIMEOUT, Cloud, read_example
 from moorage.demo.console import Console
@@ -156,7 +157,14 @@ class _Demo:
     async def detach(self) -> None:
         self.console.step("Delete the backend")
         before = await self._images()
-        await self.cloud.delete(BACKENDS, BACKEND)
+        await self.cloud.client.delete(BACKENDS, BACKEND)
+        backend = await self.cloud.follow(BACKENDS, BACKEND, lambda obj: held_change_of(obj) is not None)
+        held = backend and held_change_of(backend)
+        assert held, "the backend has volumes"
+        self.console.result("the deletion waits, because the backend has volumes. The demo forces it")
+
+        await self.cloud.client.patch(BACKENDS, BACKEND, {"metadata": {"annotations": {FORCE_ROLLOUT: held.revision}}})
+        await self.cloud.follow(BACKENDS, BACKEND, lambda _: False)
         clean = HOST not in await self._hosts() and await self._images() == before
         self.console.expect(clean, f"{HOST} is no longer registered, and its {len(before)} images are still in Ceph")
 

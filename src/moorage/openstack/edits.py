@@ -13,7 +13,7 @@ from .options import Sections, normalized
 
 def database_edits(old: object, new: object) -> Iterator[str]:
     """Warn about another database server, which may hold an outdated copy. The name and mode are immutable."""
-    effect = "copy the current data there first; an empty database is held back, but an outdated copy looks right"
+    effect = "copy the current data there first; an empty database is held back, but an outdated copy may look right"
     for field in (("host",), ("port",), ("engine",), ("clusterRef", "name")):
         before, after = (value_at(obj, "spec", "database", *field) for obj in (old, new))
         if before and after and str(before).lower() != str(after).lower():

@@ -15,6 +15,8 @@ from .profile import ServiceProfile
 from .types import MEMORY_CACHE, Cache, Logging, PolicyOverrides
 
 POLICY_FILE: Final = "policy.yaml"
+SHADOWING_FILE: Final = "inline-rules.json"
+"""Names the inline rules that take precedence over the ConfigMap's, so that the loss of one is noticed."""
 LOGGING_FILE: Final = "logging.conf"
 NO_DATABASE: Final = "mysql+pymysql://placeholder"
 """Overrides oslo.db's default. The real URL comes from OS_DATABASE__CONNECTION."""
@@ -46,6 +48,15 @@ def policy_rules(overrides: PolicyOverrides | None, config_map: JsonObject | Non
         found.update(_rules_of(overrides.config_map_ref.name, config_map))
     found.update(overrides.rules_ or {})
     return found
+
+
+def shadowing_files(overrides: PolicyOverrides | None, config_map: JsonObject | None) -> dict[str, str]:
+    """Render SHADOWING_FILE if any rule belongs in it. The ConfigMap must be valid."""
+    if overrides is None or overrides.config_map_ref is None:
+        return {}
+
+    names = _rules_of(overrides.config_map_ref.name, config_map).keys() & (overrides.rules_ or {}).keys()
+    return {SHADOWING_FILE: json.dumps(sorted(names))} if names else {}
 
 
 def _rules_of(name: str, config_map: JsonObject | None) -> dict[str, str]:

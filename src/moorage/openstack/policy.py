@@ -99,10 +99,18 @@ def can_parse(rule: str) -> bool:
         parser_log.disabled = was_disabled
 
 
+def allows_everyone(rule: str) -> bool:
+    return rule.strip() in ("", "@")
+
+
+def referenced_names(rules: Mapping[str, str]) -> set[str]:
+    return {name for rule in rules.values() for name in _REFERENCE.findall(rule)}
+
+
 def _faults(kind: str, rules: Mapping[str, str], *, is_complete: bool) -> Iterator[tuple[str, str]]:
     """Yield the name of each faulty rule, with the effect and the fix. `is_complete` means that there are no others."""
-    known = _known_names(kind)
-    referenced = {name for rule in rules.values() for name in _REFERENCE.findall(rule)}
+    known = known_names(kind)
+    referenced = referenced_names(rules)
 
     for name, rule in sorted(rules.items()):
         if not can_parse(rule):
@@ -124,7 +132,7 @@ def _faults(kind: str, rules: Mapping[str, str], *, is_complete: bool) -> Iterat
 
 
 @cache
-def _known_names(kind: str) -> frozenset[str]:
+def known_names(kind: str) -> frozenset[str]:
     """Return the names of a service's policy rules, including `default`.
 
     oslo.policy applies the rule `default` wherever one is missing.

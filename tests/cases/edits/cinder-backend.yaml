@@ -8,7 +8,7 @@ base:
     rbd: {pool: first, user: cinder, monitors: [mon-a], networks: [10.0.0.0/24], keySecretRef: {name: key}}
 cases:
   pool: {old: {}, new: {rbd: {pool: second}}, warnings: [spec.rbd.pool]}
-  all-monitors: {old: {}, new: {rbd: {monitors: [mon-b]}}, warnings: [spec.rbd.monitors]}
+  all-monitors: {old: {}, new: {rbd: {monitors: [mon-b]}}}
   monitor-added: {old: {}, new: {rbd: {monitors: ["mon-a:3300", mon-b]}}}
   export:
     old: {type: NFS, rbd: null, nfs: {server: one, path: /first}}

@@ -51,11 +51,16 @@ cases:
   name-template:
     old: {}
     new: {extraConfig: {DEFAULT: {volume_name_template: vol-%s}}}
-    warnings: ["spec.extraConfig[DEFAULT][volume_name_template]"]
+    held: ["spec.extraConfig[DEFAULT][volume_name_template]"]
   fixed-key-removed:
     old: {extraConfig: {key_manager: {fixed_key: hunter2}}}
-    warnings: ["spec.extraConfig[key_manager][fixed_key]"]
+    new: {}
+    held: ["spec.extraConfig[key_manager][fixed_key]"]
   backup-pool: {old: {}, new: {backup: {ceph: {pool: other}}}, warnings: [spec.backup.ceph.pool]}
   database-host: {old: {}, new: {database: {host: other.example.org}}, warnings: [spec.database.host]}
   keystone-host: {old: {}, new: {keystoneEndpoint: "http://other.example.org/v3"}, warnings: [spec.keystoneEndpoint]}
   keystone-scheme: {old: {}, new: {keystoneEndpoint: "https://keystone.example.org/v3"}}
+  policy-rule-lost:
+    old: {policyOverrides: {rules: {"volume:delete": "role:admin"}}}
+    new: {}
+    held: ["spec.policyOverrides.rules[volume:delete]"]

@@ -10,17 +10,19 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import yaml
+from tests.compatibility.releases import COMMITS
 from tests.e2e.cinder.ceph_releases import DEFAULT
 from tests.e2e.cloud import Cloud, cloud, condition, holds
 from tests.e2e.example import QUICK
 from tests.e2e.one_machine.machine import Machine, machine
-from tests.examples import EXAMPLES
+from tests.examples import EXAMPLES, SHIPPED
 from tests.real.mariadb import CLIENT
 from tests.real.volumes import VolumeClient
 
 from moorage.app.connection.cluster import resource_of
 from moorage.cinder.types.backend import KIND as BACKEND_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.secret_data import secret_data
 from moorage.demo.servers.ceph import Ceph
 from moorage.kube import resources
@@ -89,9 +91,25 @@ class Session(Cloud):
             )
             await self.up(name)
 
-    async def detach(self, *names):
+    async def held(self, resource, name, cause):
+        """Wait until the resource's current generation is held back for this cause."""
+
+        def is_held(obj):
+            is_current = obj["status"]["observedGeneration"] == obj["metadata"]["generation"]
+            return is_current and obj["status"].get("heldChange", {}).get("cause") == cause
+
+        return held_change_of(await self.until(resource, name, is_held, 200))
+
+    async def force(self, resource, name, cause):
+        annotations = {FORCE_ROLLOUT: (await self.held(resource, name, cause)).revision}
+        await self.client.patch(resource, self.key(name), {"metadata": {"annotations": annotations}})
+
+    async def detach(self, *names, stranding=()):
+        """Delete the backends, and force the deletion of those in `stranding`."""
         for name in names:
             await self.client.delete(BACKEND, self.key(name))
+        for name in stranding:
+            await self.force(BACKEND, name, "NotEmpty")
         for name in names:
             await self.gone(BACKEND, name)
 
@@ -116,13 +134,20 @@ class Session(Cloud):
         live = await self.client.get(resources.DEPLOYMENTS, self.key(deployment))
         return int(live["metadata"]["annotations"]["deployment.kubernetes.io/revision"])
 
+    async def database_login(self):
+        """Return Cinder's account, and the arguments and environment with which a client uses it."""
+        secret = secret_data(await self.client.get(resources.SECRETS, self.key("cinder-db")))
+        login = {key: value.decode() for key, value in secret.items()}
+        address = (await self.client.get(resources.SERVICES, self.key("mariadb")))["spec"]["clusterIP"]
+        argv = ["--no-defaults", f"--host={address}", f"--user={login['username']}"]
+        return login, argv, {"MYSQL_PWD": login["password"]}
+
     async def sql(self):
         """Return a function that runs statements in Cinder's database."""
-        login = secret_data(await self.client.get(resources.SECRETS, self.key("cinder-db")))
-        address = (await self.client.get(resources.SERVICES, self.key("mariadb")))["spec"]["clusterIP"]
-        argv = [CLIENT, "--no-defaults", f"--host={address}", f"--user={login['username'].decode()}", "-BN", "cinder"]
-        env = {"MYSQL_PWD": login["password"].decode()}
-        return lambda text: subprocess.check_output(argv, input=text, env=env, text=True).strip()
+        _, argv, env = await self.database_login()
+        return lambda text: subprocess.check_output(
+            [CLIENT, *argv, "-BN", "cinder"], input=text, env=env, text=True
+        ).strip()
 
     async def events(self, reason):
         events = (await self.client.list(resources.CORE_EVENTS, self.namespace)).items
@@ -152,6 +177,21 @@ async def _deploy(deployment, spec):
         deployment.ceph.create_pool("backups")
         await api.until(CINDER, "cinder", holds("Ready"))
     deployment.openstack = VolumeClient.configure(deployment.folder / "client", deployment.kubeconfig)
+
+
+def release_in(folder, version):
+    """Unpack an earlier release of Moorage, and return its folder."""
+    release = folder / "release"
+    release.mkdir()
+    archive = ["git", "archive", COMMITS[version], "src", "packages", "examples"]
+    subprocess.run(["tar", "-x"], input=subprocess.check_output(archive, cwd=SHIPPED.parent), cwd=release, check=True)
+    return release
+
+
+def restart(machine):
+    assert machine.stop() == 0
+    machine.start()
+    machine.run("up", "--detach", f"--data={machine.data}")  # waits until the earlier resources work again
 
 
 @contextlib.contextmanager

@@ -114,8 +114,14 @@ async def test_an_rbd_backend_from_attach_to_detach(deployment, api):
     await api.until(BACKEND, "rbd.a", lambda obj: obj["status"]["volumeService"].get("volumes") == 1)
     assert ceph.images("volumes") == [f"volume-{first['id']}"]
 
+    await api.attach("rbd.a", "rbd", deployment.pool("backups", "backup"))
+    await api.held(BACKEND, "rbd.a", "StrandsData")
+
+    await api.attach("rbd.a", "rbd", {**deployment.pool("volumes", "cinder"), "monitors": [ceph.address]})
+    await api.until(BACKEND, "rbd.a", holds("Ready"), limit=60)
+
     assert "cinder@rbd.a" in registered(deployment)
-    await api.detach("rbd.a")
+    await api.detach("rbd.a", stranding=["rbd.a"])
     assert "cinder@rbd.a" not in registered(deployment)
     assert ceph.images("volumes") == [f"volume-{first['id']}"]
     await api.until(CINDER, "cinder", holds("VolumeServicesReady"))
@@ -136,7 +142,7 @@ async def test_one_sequence_of_backups_and_one_printed_repair(deployment, api):
     site.create()
     await check(site, "failed_deletion")
 
-    await api.detach("fast")
+    await api.detach("fast", stranding=["fast"])
 
 
 @pytest.mark.acceptance
@@ -177,7 +183,7 @@ async def test_a_reimage_on_ceph_finishes_before_its_deleted_pod_is_replaced(dep
     with (tmp_path / "volume").open("rb") as stored:
         assert stored.read(len(IMAGE_DATA)) == IMAGE_DATA
     await api.up("boot")
-    await api.detach("boot")
+    await api.detach("boot", stranding=["boot"])
 
 
 @pytest.mark.acceptance
@@ -194,7 +200,7 @@ async def test_nfs_backend_is_edited_and_reattached_without_affecting_another(de
     await api.attach("nfs-a", "nfs", nfs("a"), extraOptions={"reserved_percentage": "1"})
     await api.up("nfs-a")
     assert await api.rollouts("cinder-volume-nfs-a") == 2
-    await api.detach("nfs-a")
+    await api.detach("nfs-a", stranding=["nfs-a"])
     assert {"cinder@nfs-a", "cinder@nfs-b"} & registered(deployment) == {"cinder@nfs-b"}
 
     await api.attach("nfs-a", "nfs", nfs("a"))
@@ -204,7 +210,7 @@ async def test_nfs_backend_is_edited_and_reattached_without_affecting_another(de
     with copy.open("rb") as volume:
         assert volume.read(9) == b"user data"
     assert await api.volume_pods("nfs-b") == other
-    await api.detach("nfs-a", "nfs-b")
+    await api.detach("nfs-a", "nfs-b", stranding=["nfs-a"])
     assert file.exists()
 
 
@@ -257,7 +263,7 @@ async def test_each_fault_is_reported_and_recovers_without_deleting_a_pod(deploy
         for kind in (CINDER, BACKEND, resources.CORE_EVENTS, resources.PODS)
     ]
     assert not [secret for secret in (stale, current, PASSWORD[:8]) if secret in str(published)]
-    await api.detach("wrong-key", *pods)
+    await api.detach("wrong-key", *pods, stranding=["no-pool"])
 
 
 @pytest.mark.acceptance

@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from tests.e2e.cinder.backup_model.client import Client
 from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 from tests.e2e.cinder.deployment import CINDER, FIXED_KEY, LUKS, NFS_SERVER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes, backup_target
@@ -102,6 +103,8 @@ async def test_restore_keeps_the_last_block(volumes, target):
         async with session(deployment) as api:
             await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
             await api.apply([backup_target("vault", "NFS", {"server": NFS_SERVER, "path": "/backups"})])
+            if Client(deployment, "admin").list("backup"):  # those on Ceph
+                await api.force(KIND.resource, "vault", "StrandsData")
             await api.until(KIND.resource, "vault", holds("Ready"))
 
     data = create(volumes, target, "fast")

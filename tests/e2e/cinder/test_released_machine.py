@@ -1,18 +1,15 @@
 """A machine of 0.5.0, whose images all use Debian 12, upgrades, and then takes the example's newer servers."""
 
 import asyncio
-import subprocess
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 import yaml
-from tests.compatibility.releases import COMMITS
 from tests.e2e.cinder import deployment
-from tests.e2e.cinder.deployment import CINDER, EXAMPLES, deployed, session
+from tests.e2e.cinder.deployment import CINDER, EXAMPLES, deployed, release_in, restart, session
 from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import KEYSTONE, holds
-from tests.examples import SHIPPED
 
 from moorage.app.machine.run import IMAGES
 from moorage.kube import resources
@@ -24,11 +21,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)
 
 @pytest.fixture
 def volumes(tmp_path, monkeypatch):
-    release = tmp_path / "release"
-    release.mkdir()
-    archive = ["git", "archive", COMMITS["0.5.0"], "src", "packages", "examples"]
-    subprocess.run(["tar", "-x"], input=subprocess.check_output(archive, cwd=SHIPPED.parent), cwd=release, check=True)
-
+    release = release_in(tmp_path, "0.5.0")
     monkeypatch.setenv("PYTHONPATH", str(release / "src"))
     monkeypatch.setattr(deployment, "EXAMPLES", release / "examples")
     with deployed(tmp_path) as running:
@@ -58,12 +51,6 @@ async def assert_intact(api, volumes, token, digest, clone):
     volumes.deployment.openstack("volume", "create", "--source", "data", clone)
     volumes.deployment.openstack.wait("volume", "show", clone, limit=120)
     assert volumes.digest("data") == volumes.digest(clone) == digest
-
-
-def restart(machine):
-    assert machine.stop() == 0
-    machine.start()
-    machine.run("up", "--detach", f"--data={machine.data}")  # waits until the earlier resources work again
 
 
 async def test_tokens_and_volumes_survive(volumes):

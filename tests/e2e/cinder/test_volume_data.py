@@ -3,6 +3,7 @@
 import asyncio
 
 import pytest
+from tests.e2e.cinder.backup_model.client import Client
 from tests.e2e.cinder.ceph_releases import CURRENT, DEFAULT
 from tests.e2e.cinder.deployment import CINDER, NFS_SERVER, deployed, session
 from tests.e2e.cinder.volume_data import Volumes, backup_target
@@ -121,6 +122,7 @@ async def test_each_kind_of_volume_is_restored_from_each_kind_of_target(volumes,
     await api.apply([vault])
     await api.until(BACKUP_BACKEND, "vault", holds("ConfigProjected", "False", "MultipleBackupBackends"))
     await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
+    await api.force(BACKUP_BACKEND, "vault", "StrandsData")
     await api.until(BACKUP_BACKEND, "vault", holds("Ready"))
     for backend, digest in data.items():
         volumes.back_up(f"on-{backend}", f"nfs-{backend}")
@@ -164,6 +166,8 @@ async def test_a_backup_without_a_target_fails_at_once_and_frees_its_volume(volu
     await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
     for stored in (await api.client.list(BACKUP_BACKEND, api.namespace)).items:
         await api.client.delete(BACKUP_BACKEND, api.key(stored["metadata"]["name"]))
+    if Client(volumes.deployment, "admin").list("backup"):  # those of the earlier tests
+        await api.force(CINDER, "cinder", "NotEmpty")
     await api.gone(resources.DEPLOYMENTS, "cinder-backup")
     openstack("volume", "backup", "create", "--name", "late", "unprotected")
     openstack.wait("volume", "backup", "show", "late", status="error", limit=30)

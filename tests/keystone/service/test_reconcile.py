@@ -486,12 +486,46 @@ async def test_terminating_keystone_does_not_recreate_children(env: KeystoneHarn
         await env.client.get(SERVICE, env.key)
 
 
-async def test_network_policy_follows_the_spec(env: KeystoneHarness) -> None:
+async def force(env: KeystoneHarness) -> None:
+    annotations = {FORCE_ROLLOUT: (await env.keystone())["status"]["heldChange"]["revision"]}
+    await env.client.patch(KIND.resource, env.key, {"metadata": {"annotations": annotations}})
+    await env.drive()
+
+
+async def test_lost_restrictions_are_kept_while_other_edits_apply(env: KeystoneHarness) -> None:
+    async def mounted() -> str:
+        volumes = (await env.client.get(DEPLOYMENT, env.key))["spec"]["template"]["spec"]["volumes"]
+        name = next(item["configMap"]["name"] for item in volumes if item["name"] == "config")
+        return str((await env.client.get(CONFIG_MAP, env.key._replace(name=name)))["data"])
+
+    options = {"security_compliance": {"lockout_failure_attempts": "3"}}
+    rules = {"identity:list_regions": "role:auditor"}
+    await env.client.patch(
+        KIND.resource, env.key, {"spec": {"extraConfig": options, "policyOverrides": {"rules": rules}}}
+    )
+    await env.drive()
+
+    rules = {"identity:list_regions": None, "identity:get_region": "role:other"}
+    await env.client.patch(KIND.resource, env.key, {"spec": {"extraConfig": None, "policyOverrides": {"rules": rules}}})
+    await env.drive()
+    texts = ("lockout_failure_attempts", "role:auditor", "role:other")
+    assert [text in await mounted() for text in texts] == [True, True, True]
+    assert (await env.conditions())["Ready"][0] == "False"
+
+    await force(env)
+    assert [text in await mounted() for text in texts] == [False, False, True]
+
+
+async def test_network_policy_is_removed_only_when_forced(env: KeystoneHarness) -> None:
     await env.client.patch(KIND.resource, env.key, {"spec": {"networkPolicy": {"ingress": [{"podSelector": {}}]}}})
     await env.drive()
     assert (await env.conditions())["NetworkPolicyReady"] == ("True", "NetworkPolicyReady")
     await env.client.patch(KIND.resource, env.key, {"spec": {"networkPolicy": None}})
     await env.drive()
+    assert (await env.conditions())["NetworkPolicyReady"] == ("False", "ChangeHeldBack")
+    assert (await env.client.list(NETWORK_POLICY, env.namespace)).items
+
+    await force(env)
     assert (await env.client.list(NETWORK_POLICY, env.namespace)).items == ()
     assert (await env.conditions())["NetworkPolicyReady"] == ("True", "NetworkPolicyNotRequired")
 

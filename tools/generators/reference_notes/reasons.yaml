@@ -85,6 +85,7 @@ HPAReady, VPAReady: The autoscaler is configured.
 HPANotScaling, VPAUnsupported: The [autoscaler](other-operators.md#autoscaling) reports that it cannot do its work. Check its status.
 ExtraConfigHealthy, NoOwnedKeysOverridden: '`extraConfig` overrides no option that Moorage manages.'
 OwnedKeyOverridden, OwnedKeysOverridden, ExtraConfigOwnedKeyOverride: '`extraConfig` sets an option that Moorage [manages](reserved-options.md) or refuses. Remove it, and use its field if it has one.'
+OldPolicy: Any role on a project may change its volumes. [Turn on the policy by role](cinder-setup.md#roles).
 InvalidPolicyRule: The service cannot parse a rule of `policyOverrides` or its ConfigMap, and refuses that operation to everyone. [Correct the rule](extra-options.md#policy-rules).
 UnknownOption: This Keystone [does not know](extra-options.md#names) an option in `extraConfig`. Correct its name.
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from moorage.cinder import changed_defaults as cinder
+from moorage.cinder.types.service import KIND as CINDER
 from moorage.core.changed_defaults import ChangedDefault
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import as_stored, secret_data
@@ -36,6 +38,9 @@ def _changed_defaults(obj: JsonObject) -> Iterator[ChangedDefault]:
         yield from delegation.of_config_map(obj)
     elif obj["kind"] in ("Keystone", "Cinder"):
         yield from _of_database(Database.model_validate(obj["spec"]["database"]))
+
+    if obj["kind"] == CINDER.kind:
+        yield from cinder.of_cinder(CINDER.parse({**obj, "status": {}}).spec)
 
 
 def _of_database(database: Database) -> Iterator[ChangedDefault]:

@@ -19,9 +19,12 @@ from moorage.app.resources.deletion_effects import (
 )
 from moorage.app.resources.status import state_of, states
 from moorage.app.wait.watch import until
+from moorage.cinder.indices import parent_key
+from moorage.cinder.workload import empty_check
+from moorage.core.edits import FORCE_ROLLOUT, held_change_of, is_forced
 from moorage.core.errors import RefusedError
 from moorage.core.listing import join_limited
-from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.meta import JsonObject, Key, ResourceType, annotations_of, key_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
 from moorage.kube.resources import NAMESPACES
@@ -74,7 +77,7 @@ class Deletion:
                 if protect_namespaces and resource == NAMESPACES and await self._is_kept(key.name, doomed):
                     continue
                 try:
-                    pending[resource, key] = await self._delete(resource, key)
+                    pending[resource, key] = await self._delete(resource, key, doomed)
                 except NotFound:
                     self.report(label_of(resource.kind, key.name), "not found", ())
                     missing += 1
@@ -88,13 +91,14 @@ class Deletion:
 
         return missing
 
-    async def _delete(self, resource: ResourceType, key: Key) -> tuple[str, list[str]]:
+    async def _delete(self, resource: ResourceType, key: Key, doomed: Sequence[Doomed]) -> tuple[str, list[str]]:
         """Request the deletion, and return the object's UID and the effects."""
         obj = await self.client.get(resource, key)
         uid = obj["metadata"]["uid"]
         consequences = await effects(self.client, obj)
         if resource.kind == "CinderBackend":
             self.progress(label_of(resource.kind, key.name), volume_count(obj))
+            await self._force_with_cinder(resource, obj, doomed)
         if resource.kind in ("Keystone", "Cinder") and not self.dry_run:
             await protect_database(self.client, obj)  # in case the operator has not done so yet
         if resource.kind == "Keystone" and not self.dry_run:
@@ -104,6 +108,13 @@ class Deletion:
                 await settle_retention(self.client, obj)
         await self.client.delete(resource, key, uid=uid, propagation="Background", dry_run=self.dry_run)
         return uid, consequences
+
+    async def _force_with_cinder(self, resource: ResourceType, backend: JsonObject, doomed: Sequence[Doomed]) -> None:
+        """Keep a backend from waiting for its volumes if its Cinder is deleted too, which comes only afterwards."""
+        cinders = {key for kind, key in doomed if kind.kind == "Cinder"}
+        if parent_key(backend) in cinders and not self.dry_run:
+            revision = empty_check.revision_of(backend["metadata"]["uid"])
+            await self.client.patch(resource, key_of(backend), {"metadata": {"annotations": {FORCE_ROLLOUT: revision}}})
 
     async def _is_kept(self, namespace: str, doomed: Sequence[Doomed]) -> bool:
         """Keep a namespace with retained data or undeclared objects.
@@ -137,6 +148,8 @@ class Deletion:
                 async for obj in changes:
                     if obj is None or obj["metadata"]["uid"] != uid:
                         return
+
+                    _refuse_if_not_empty(obj)
                     waits_for = _waits_for(obj, in_detail=True)
                     if (now := _waits_for(obj)) != shown:
                         shown = now
@@ -147,6 +160,19 @@ class Deletion:
                 waits_for,
                 "Its deletion continues. Run the command again to wait and to delete any remaining objects",
             ) from None
+
+
+def _refuse_if_not_empty(obj: JsonObject) -> None:
+    """Stop waiting for a deletion that only the user can let finish."""
+    held = held_change_of(obj)
+    if held is None or held.cause != empty_check.NOT_EMPTY or obj["kind"] != "CinderBackend":
+        return
+    if is_forced(annotations_of(obj), held.each[0].revision):
+        return
+
+    key = key_of(obj)
+    force = f"To strand the volumes instead, run `moorage force-rollout {obj['kind']} {key.name} -n {key.namespace}`"
+    raise RefusedError(f"{label_of(obj['kind'], key.name)} is not deleted yet", held.each[0].message, force)
 
 
 def _waits_for(obj: JsonObject, *, in_detail: bool = False) -> str:

@@ -36,7 +36,7 @@ _ALWAYS_KEPT: Final = {
     "ExternalKeystone": "the cloud and the files installed there; it waits for its backends, "
     "and its Secrets are deleted unless they have files of released backends",
     "Cinder": "its database and all volumes",
-    "CinderBackupBackend": "its backups, which cannot be restored until it is attached again",
+    "CinderBackupBackend": "its backups, and the backup service until none is left or the Cinder is forced",
 }
 _VOLUME_COUNT: Final = ("status", "volumeService", "volumes")
 _SERVICE_CHILDREN: Final = (
@@ -86,7 +86,7 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
     elif kind == "KeystoneIdentityBackend":
         yield from deletion_effects(obj)
     elif kind == "CinderBackend" and value_at(obj, *_VOLUME_COUNT) != 0:
-        yield "keeps its volumes, which cannot be managed until the backend is attached again"
+        yield "keeps its volumes, and waits until none is left, unless it is forced or its Cinder is deleted too"
 
 
 def volume_count(backend: JsonObject) -> str:

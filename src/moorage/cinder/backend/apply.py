@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
+from typing import Final
 
 from moorage.cinder import metrics
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.empty_check import EMPTY_CHECK
 from moorage.cinder.workload.names import removal_annotation, removal_job
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
@@ -16,6 +18,8 @@ from moorage.runtime import children
 from moorage.runtime.context import ReconcileContext
 
 from .state import Action, BackendState, ForgetRemoval, Plan, RecordRemoval
+
+_COMPONENT: Final = "app.kubernetes.io/component"
 
 
 async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:
@@ -34,6 +38,8 @@ async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> Backe
     if result.refusal is not None and plan.step == "KeyCheck" and state.storage_change is not None:
         # The service is unaffected, so this only explains why it keeps its settings.
         state = replace(state, storage_change=replace(state.storage_change, refusal=result.refusal.message))
+    elif result.refusal is not None and plan.step == "EmptyCheck" and state.removal is not None:
+        state = replace(state, removal=replace(state.removal, refusal=result.refusal.message))
     elif result.refusal is not None:
         return replace(state, refusal=result.refusal)
     return replace(state, done=state.done | {plan.step})
@@ -59,6 +65,8 @@ async def _perform(ctx: ReconcileContext, state: BackendState, action: Action) -
     target = action.live if isinstance(action, children.Remove) else action.manifest
     if target["metadata"]["name"] == removal_job(state.backend.spec.cinder_ref.name, state.name):
         return replace(state, job=child)
+    if target["metadata"]["labels"].get(_COMPONENT) == EMPTY_CHECK:
+        return replace(state, empty_check=Run(child))
     return replace(state, check=Run(child))
 
 

@@ -16,7 +16,7 @@ from moorage.runtime.spec import Finalized
 
 from . import manifests
 from .detach import detach, stop_earlier_removal, stop_service, sweep_secrets
-from .holds import edit_lacks_key, remove_check_job, storage_hold
+from .holds import deletion_hold, edit_lacks_key, remove_check_job, storage_hold
 from .render import Unrenderable
 from .state import BackendState, Plan
 
@@ -29,6 +29,9 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return Failed(state.refusal.reason, state.refusal.message)
     if state.deleting:
         return detach(state)
+    if (hold := deletion_hold(state)) and (count := state.once("EmptyCheck", *hold.writes)):
+        return count
+
     cinder = state.cinder
     files = state.files
     if cinder is None:

@@ -1,28 +1,57 @@
 """Detach a deleted backend: stop its service, remove it from the registry, delete its Secrets, release it.
 
 The order is fixed, because a running cinder-volume registers itself again within seconds. Volumes are never deleted.
+Nothing is stopped until the backend is empty, or its deletion is forced.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import datetime
 from typing import Final
 
-from moorage.cinder.types.service import Cinder
-from moorage.cinder.workload import names
+from moorage.cinder.types.service import DETACHING_PHASES, Cinder
+from moorage.cinder.workload import empty_check, names
+from moorage.cinder.workload.empty_check import Removal
+from moorage.core.edits import is_forced
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Waiting
 from moorage.openstack.jobs import job_state
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
+from moorage.openstack.trial.run import leftover
 from moorage.runtime.children import Create, Remove
 from moorage.runtime.spec import Event, Finalized
 
 from .holds import remove_check_job
-from .manifests import removal_job
+from .manifests import labels, removal_job
 from .state import FINALIZER, FORCE_RELEASE, BackendState, ForgetRemoval, Plan, RecordRemoval
 
 _POLL: Final = 10.0
 _ESCAPE: Final = f'or annotate the backend with {FORCE_RELEASE}="true" to leave its row in the registry'
+
+
+def guarded_removal(state: BackendState, cinder: Cinder, now: datetime) -> Removal | None:
+    """Return the backend's deletion if it must wait for the backend to be empty."""
+    meta = state.backend.metadata
+    if not meta.deletion_timestamp or FINALIZER not in meta.finalizers or cinder.metadata.deletion_timestamp:
+        return None
+
+    revision = empty_check.revision_of(meta.uid)
+    if is_forced(meta.annotations, revision) or meta.annotations.get(FORCE_RELEASE) == "true":
+        return None
+
+    service = state.backend.status.volume_service
+    if service is not None and service.phase in DETACHING_PHASES:
+        return None
+
+    return Removal(
+        owner=names.host(cinder.metadata.name, state.name),
+        job_name=empty_check.job_name(names.volume_deployment(cinder.metadata.name, state.name)),
+        labels=labels(cinder, state.backend, empty_check.EMPTY_CHECK),
+        revision=revision,
+        now=now,
+        status=state.backend.status,
+    )
 
 
 def detach(state: BackendState) -> Plan | Outcome | Finalized:
@@ -91,11 +120,11 @@ def _remove_service(state: BackendState, cinder: Cinder) -> Plan | Waiting | Non
 
     name = job["metadata"]["name"]
     progress = job_state(job)
-    labels = job["metadata"].get("labels") or {}
+    marks = job["metadata"].get("labels") or {}
     if not state.owns(job):
         message = f'Job "{name}" exists and is not ours. Let it finish, and delete it if nothing else needs it'
         return Waiting("ServiceRemoveJobFailed", message, after=_POLL)
-    if progress != "ending" and labels.get(names.BACKEND_UID) != state.backend.metadata.uid:
+    if progress != "ending" and marks.get(names.BACKEND_UID) != state.backend.metadata.uid:
         return Plan("ServiceRemove", (Remove(JOB, job, "Foreground"),))  # of an earlier backend with this name
 
     cause = f": {state.pods.failure}" if state.pods.failure else ""
@@ -132,6 +161,7 @@ def _release(state: BackendState, cinder: Cinder) -> Plan:
         "Release",
         (
             *remove_check_job(state),
+            *leftover(JOB, state.empty_check.job, cinder.metadata.uid),
             *(Remove(SECRET, secret) for secret in state.secrets),
             *([Remove(JOB, job, "Foreground")] if job else []),
             *([ForgetRemoval()] if annotated else []),

@@ -2,26 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Final
 
-from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackendSpec
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, value_at
-from moorage.render.ini import read_ini
 
 _ZONE: Final = "backend_availability_zone"
-_STRANDED: Final = (
-    "existing {0} do not move, so Cinder can no longer use them, and deleting them leaves their data behind"
-)
+_HELD: Final = "existing {0} do not move, so the change is held back while there are any, unless it is a revert"
 _IN_OLD_POOL: Final = (
     "existing backups stay in the old pool, so keep that pool and the Ceph user's access to it;"
     " the next backup of each volume must be a full one"
-)
-_FIX: Final = (
-    "; attach the new storage as another backend and move the volumes, which needs the Cinder's spec.volume.migrateTo"
 )
 
 
@@ -43,35 +36,10 @@ def warnings_for(edits: Iterable[Edit], stored: JsonObject) -> Iterator[str]:
             yield str(edit)
 
 
-def mounted_edits(files: Mapping[str, bytes], name: str, spec: CinderBackendSpec) -> list[Edit]:
-    """Compare a backend's storage with the one in the files that its Deployment mounts."""
-    text = {file: content.decode(errors="replace") for file, content in files.items() if file != "keyring"}
-    if spec.nfs and "shares" in text:
-        return list(export_edits(text["shares"].strip(), spec.nfs.share, "volumes"))
-    pool = read_ini(text.get("backend.conf", "")).get(name, {}).get("rbd_pool")
-    monitors = ceph.monitors_in(text.get("ceph.conf", ""))
-    if not (spec.rbd and pool and monitors):
-        return []
-    old = spec.rbd.model_copy(update={"pool": pool, "monitors": monitors})
-    return list(pool_edits("spec.rbd", old, spec.rbd, "volumes"))
-
-
 def pool_edits(path: str, old: CephPool, new: CephPool, what: str) -> Iterator[Edit]:
-    effect = _stranding(what)
+    """Yield an edit of the pool. Only the test before a rollout can tell whether new monitors are another cluster."""
     if old.pool != new.pool:
-        yield Edit(f"{path}.pool", old.pool, new.pool, _IN_OLD_POOL if what == "backups" else effect)
-    if not _hosts(old.monitors) & _hosts(new.monitors):
-        before = ", ".join(old.monitors)
-        after = ", ".join(new.monitors)
-        yield Edit(f"{path}.monitors", before, after, f"unless this is the same Ceph cluster, {effect}")
-
-
-def _stranding(what: str) -> str:
-    return _STRANDED.format(what) + (_FIX if what == "volumes" else "; restore or delete them first")
-
-
-def _hosts(monitors: Sequence[str]) -> set[str]:
-    return {monitor.partition(":")[0].lower() for monitor in monitors}
+        yield Edit(f"{path}.pool", old.pool, new.pool, _IN_OLD_POOL if what == "backups" else _HELD.format(what))
 
 
 def export_edits(old: str, new: str, what: str) -> Iterator[Edit]:
@@ -81,4 +49,4 @@ def export_edits(old: str, new: str, what: str) -> Iterator[Edit]:
     """
     for field, before, after in zip(("server", "path"), old.split(":", 1), new.split(":", 1), strict=False):
         if before != after:
-            yield Edit(f"spec.nfs.{field}", before, after, _stranding(what))
+            yield Edit(f"spec.nfs.{field}", before, after, _HELD.format(what))

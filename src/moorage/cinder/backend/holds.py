@@ -41,6 +41,12 @@ def storage_hold(state: BackendState) -> Hold | None:
     return storage_check.hold(change, job, state.check)
 
 
+def deletion_hold(state: BackendState) -> Hold | None:
+    if state.removal is None or state.cinder is None or state.baseline is None:
+        return None
+    return state.removal.hold(state.cinder, state.baseline, state.empty_check)
+
+
 def move_hold(state: BackendState) -> Hold | None:
     wait = state.move_wait
     if wait is None:

@@ -10,7 +10,7 @@ from moorage.cinder import ceph, indices, metrics
 from moorage.cinder.types.backend import KIND, CinderBackend
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import Cinder, parse_cinder
-from moorage.cinder.workload import names, storage_check
+from moorage.cinder.workload import empty_check, names, storage_check
 from moorage.cinder.workload.availability import is_overdue
 from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.cinder.workload.diagnosis import Diagnosis, PodReport
@@ -27,9 +27,9 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 
 from .credentials import CREDENTIALS_READY, resolve_key
-from .edits import mounted_edits
+from .detach import guarded_removal
 from .findings import backend_findings
-from .holds import running_backend
+from .holds import deletion_hold, running_backend
 from .manifests import labels, storage_of
 from .render import option_faults, render_files
 from .rollout import allowed_wait, desired_deployment
@@ -80,10 +80,12 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
         secrets=ctx.cache.list(SECRET, index=indices.BACKEND_CHILDREN, value=children),
     )
 
-    baseline = _baseline(ctx, cinder, state.active_deployment)
+    state = replace(state, baseline=_baseline(ctx, cinder, state.active_deployment))
+    if backend.metadata.deletion_timestamp:
+        state = await _with_removal(ctx, state, cinder)
     if state.deleting:
         pods = PodReport() if state.owns(state.deployment) else await _remaining_pods(ctx, state, cinder)
-        return replace(state, baseline=baseline, pods=pods)
+        return replace(state, pods=pods)
 
     credentials, key = await resolve_key(ctx, backend)
     deployment = state.active_deployment
@@ -93,19 +95,29 @@ async def _with_parent(ctx: ReconcileContext, state: BackendState, cinder: Cinde
     selector = labels(cinder, backend, names.VOLUME)
     state = replace(
         state,
-        baseline=baseline,
         credentials=credentials,
         files=render_files(backend, key, mounted) if credentials.is_true else None,
         option_faults={} if mounted is None else option_faults(backend, mounted),
         overdue=is_overdue(deployment, ctx.now()),
-        moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
         pods=await pod_report(ctx, subject, cinder.instance, deployment, host, selector) if deployment else PodReport(),
     )
-    if change := _storage_change(ctx, state):
+    change = _storage_change(ctx, state, host)
+    if change and is_forced(backend.metadata.annotations, change.revision):
+        state = replace(state, forced_fields=change.location_fields)
+    elif change:
         state = replace(state, storage_change=change, check=await observed_run(ctx, cinder.instance, state.check.job))
 
     state = replace(state, desired=desired_deployment(state))
     return replace(state, move_wait=await _move_wait(ctx, state, cinder))
+
+
+async def _with_removal(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> BackendState:
+    """Add the deletion, if it has to wait."""
+    name = empty_check.job_name(names.volume_deployment(cinder.metadata.name, state.name))
+    run = await observed_run(ctx, cinder.instance, ctx.cache.get(JOB, cinder.key._replace(name=name)))
+
+    state = replace(state, empty_check=run, removal=guarded_removal(state, cinder, ctx.now()))
+    return state if deletion_hold(state) else replace(state, removal=None)
 
 
 async def _move_wait(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> MoveWait | None:
@@ -125,7 +137,7 @@ def _key_version(ctx: ReconcileContext, backend: CinderBackend) -> str:
     return text_at(key_secret, "metadata", "resourceVersion")
 
 
-def _storage_change(ctx: ReconcileContext, state: BackendState) -> StorageChange | None:
+def _storage_change(ctx: ReconcileContext, state: BackendState, host: str) -> StorageChange | None:
     """Return the change that needs a test, if any."""
     backend = state.backend
     files = state.files
@@ -139,6 +151,7 @@ def _storage_change(ctx: ReconcileContext, state: BackendState) -> StorageChange
 
     change = StorageChange(
         path="spec.rbd" if backend.spec.rbd else "spec.nfs",
+        owner=host,
         new=Access(storage_of(backend), files.name),
         running=Access(storage_of(running_backend(state)), mounted),
         has_new_key=not ceph.is_same_key(files.data.get("keyring", b""), running.get("keyring", b"")),
@@ -148,9 +161,7 @@ def _storage_change(ctx: ReconcileContext, state: BackendState) -> StorageChange
         status=backend.status,
         key_version=_key_version(ctx, backend),
     )
-    if not change.needs_test(state.pods) or is_forced(backend.metadata.annotations, change.revision):
-        return None
-    return change
+    return change if change.needs_test(state.pods) else None
 
 
 def _baseline(ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject | None) -> Baseline | None:
@@ -194,7 +205,7 @@ def _measure(state: BackendState) -> None:
     diagnosis = state.pods.diagnosis or Diagnosis(host="")
     up = rolled_out(state.active_deployment) and not diagnosis.reason
     metrics.set_gauge(metrics.BACKEND_UP, key, None if state.deleting else up)
-    metrics.set_gauge(metrics.BACKEND_DETACHING, key, 1 if state.deleting else None)
+    metrics.set_gauge(metrics.BACKEND_DETACHING, key, 1 if state.backend.metadata.deletion_timestamp else None)
     metrics.set_gauge(metrics.HEARTBEAT_AGE, key, diagnosis.heartbeat_age)
     metrics.set_gauge(metrics.CAPACITY, key, diagnosis.total_bytes)
     metrics.set_gauge(metrics.FREE, key, diagnosis.free_bytes)

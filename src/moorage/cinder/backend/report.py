@@ -17,7 +17,7 @@ from moorage.cinder.workload.exports import one_machine_advice, one_machine_writ
 from moorage.cinder.workload.findings import summarize
 from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, Hold
 from moorage.core.conditions import Condition, aggregate, false, find, true
-from moorage.core.edits import CHANGE_HELD_BACK, combined
+from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, combined
 from moorage.core.health import Check
 from moorage.core.meta import JsonObject, status_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled
@@ -29,7 +29,7 @@ from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
-from .holds import WAITING_FOR_MOVES, move_hold, option_hold, running_backend, storage_hold
+from .holds import WAITING_FOR_MOVES, deletion_hold, move_hold, option_hold, running_backend, storage_hold
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
 
@@ -57,7 +57,8 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     holds = [hold for find_hold in finders if (hold := find_hold(state))]
     projected = _config_projected(state, outcome, holds[0] if holds else None)
     parts = [state.credentials, *([projected] if projected else [])]
-    ready = aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED))
+    deletion = deletion_hold(state)
+    ready = _not_deleted(deletion) if deletion else aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED))
     service = _service_up(state)
     phase = _phase(state, outcome)
     cause = service if isinstance(outcome, Done) else outcome
@@ -67,7 +68,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         **({} if phase == "Projected" and service.is_true else {"reason": cause.reason, "message": cause.message}),
         **_measurements(state),
     }
-    events = (*_events(state, phase, cause.message, service), *_hold_events(state, projected))
+    events = (*_events(state, phase, cause.message, service), *_hold_events(state, projected, deletion))
     return Report(
         conditions=(*parts, service, ready, *_reconciling(ready, service)),
         status={
@@ -77,8 +78,14 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         },
         events=events,
         checks=_checks(state, phase, service, cause.message),
-        held=combined(hold.change for hold in holds),
+        held=combined(hold.change for hold in (deletion, *holds) if hold),
     )
+
+
+def _not_deleted(hold: Hold) -> Condition:
+    held = hold.change
+    advice = f". To delete it anyway, set the annotation {FORCE_ROLLOUT}={held.revision}" if held else ""
+    return false("Ready", "Detaching", hold.message + advice)
 
 
 def _checks(state: BackendState, phase: Phase, service: Condition, cause: str) -> tuple[Check, ...]:
@@ -209,9 +216,8 @@ def _measurements(state: BackendState) -> JsonObject:
     The figures are rounded, so that an idle backend causes no status writes. The metrics have the exact values.
     """
     diagnosis = state.pods.diagnosis
-    if diagnosis is None:  # `_stranded` needs the last count once the change has passed its test
-        stored = state.backend.status.volume_service
-        return {"volumes": stored.volumes} if stored and state.moves else {}
+    if diagnosis is None:
+        return {}
 
     age = diagnosis.heartbeat_age
     total = diagnosis.total_bytes
@@ -247,18 +253,21 @@ def _events(state: BackendState, phase: Phase, cause: str, service: Condition) -
         yield Event("Warning", "UnknownBackendOption", message, cinder)
 
 
-def _hold_events(state: BackendState, projected: Condition | None) -> Iterator[Event]:
+def _hold_events(state: BackendState, projected: Condition | None, deletion: Hold | None) -> Iterator[Event]:
     before = find(state.stored, CONFIG_PROJECTED)
-    if projected and projected.reason in HELD_BACK and projected.message != (before and before.message):
+    is_rejected = state.storage_change and projected and projected.reason in (*HELD_BACK, CHANGE_HELD_BACK)
+    if is_rejected and projected and projected.message != (before and before.message):
         yield Event("Warning", projected.reason, projected.message)
+
+    if deletion and deletion.change:
+        yield Event("Warning", CHANGE_HELD_BACK, deletion.message)
 
 
 def _stranded(state: BackendState) -> Iterator[Event]:
-    """Warn unless the backend is known to be empty. The count comes from the database, so it outlasts the old pod."""
-    stored = state.backend.status.volume_service
-    count = state.pods.diagnosis.volumes if state.pods.diagnosis else None
-    count = stored.volumes if count is None and stored else count
     is_rolled_out = isinstance(state.files, Bundle) and state.files.name == state.mounted_secret
-    if state.moves and is_rolled_out and count != 0:
-        volumes = "may have volumes" if count is None else f"has volumes ({count})"
-        yield Event("Warning", "VolumesStranded", f"backend {state.name} {volumes}. {'. '.join(map(str, state.moves))}")
+    if state.forced_fields and is_rolled_out:
+        message = (
+            f"the change of {', '.join(state.forced_fields)} was forced. Cinder cannot use any volumes that backend"
+            f" {state.name} has left on its previous storage, and deleting them leaves their data behind"
+        )
+        yield Event("Warning", "VolumesStranded", message)

@@ -11,9 +11,9 @@ from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.empty_check import Removal
 from moorage.cinder.workload.storage_check import StorageChange
 from moorage.core.conditions import Condition
-from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.secret_data import secret_data
 from moorage.openstack.audit.findings import Finding
@@ -31,8 +31,9 @@ FORCE_RELEASE: Final = f"{GROUP}/force-release"
 """Set to "true" on a backend to delete it without removing its service from the registry."""
 
 Step = Literal[
-    "StopVolumeService", "SweepSecrets", "KeyCheck", "VolumeService", "ServiceRemove", "RecordRemoval", "Release"
-]
+    "StopVolumeService", "SweepSecrets", "KeyCheck", "VolumeService", "ServiceRemove", "RecordRemoval", "Release",
+    "EmptyCheck",
+]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 
 
@@ -78,11 +79,12 @@ class BackendState:
         files: the rendered files, or None while the credentials are not ready.
         option_faults: the expected value of each option that is held back, by field path.
         overdue: the service has been unavailable for longer than a start takes.
-        moves: how the declared storage differs from the mounted one.
+        forced_fields: the fields of a forced edit that may lead to other storage.
         baseline: the image and configuration to run, or None until the Cinder has deployed its scheduler.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         storage_change: the new storage settings or key, while they need a test before the service gets them.
-        deployment, job, check: the objects with these children's names, owned or not.
+        removal: the backend's deletion, while it waits for the backend to be empty.
+        deployment, job, check, empty_check: the objects with these children's names, owned or not.
         desired: the Deployment to run. It is built once, because that is a large part of a reconcile's CPU time.
         secrets: every generation of the projection Secret.
         done: the steps already applied in this reconcile.
@@ -95,7 +97,7 @@ class BackendState:
     files: Bundle | Unrenderable | None = field(default=None, repr=False)
     option_faults: Mapping[str, str] = field(default_factory=dict)
     overdue: bool = False
-    moves: tuple[Edit, ...] = ()
+    forced_fields: tuple[str, ...] = ()
     baseline: Baseline | None = None
     local: bool = False
     host_mounts: Mapping[str, str] | None = None
@@ -104,6 +106,8 @@ class BackendState:
     desired: JsonObject | None = field(default=None, repr=False)
     check: Run = field(default_factory=Run)
     storage_change: StorageChange | None = None
+    removal: Removal | None = None
+    empty_check: Run = field(default_factory=Run)
     move_wait: MoveWait | None = None
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)
     pods: PodReport = field(default_factory=PodReport)
@@ -118,7 +122,8 @@ class BackendState:
 
     @property
     def deleting(self) -> bool:
-        return bool(self.backend.metadata.deletion_timestamp)
+        """Whether the backend is being detached. One whose deletion waits is served like any other."""
+        return bool(self.backend.metadata.deletion_timestamp) and self.removal is None
 
     def owns(self, child: JsonObject | None) -> bool:
         return child is not None and self.cinder is not None and controlled_by(child, self.cinder.metadata.uid)

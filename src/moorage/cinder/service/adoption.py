@@ -3,22 +3,29 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Final
 
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.cinder.workload.pods import with_defaults
 from moorage.core.conditions import find
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack.adoption.decide import DatabaseCheck
 from moorage.openstack.adoption.job import CONSENT, SUFFIX, check_job
 from moorage.openstack.kinds import DEPLOYMENT
+from moorage.openstack.pods import Volume, secret_volume
 from moorage.openstack.trial.connection import Connection
-from moorage.openstack.trial.database import url_of
+from moorage.openstack.trial.database import NAME, url_of
+from moorage.openstack.trial.decide import served_suffix
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 from .render import SharedObjects
 from .state import CinderState, Plan, RuleResult
+
+_SERVED: Final = "/etc/served-database"
+"""The Job's directory with the connection in use, whose records the declared database must have too."""
 
 
 def database_check(state: CinderState) -> DatabaseCheck:
@@ -59,6 +66,7 @@ def move_step(state: CinderState) -> Plan | Waiting | Stalled | None:
 
 
 def _job(cinder: Cinder, *, was_deployed: bool) -> JsonObject:
+    placement = with_defaults(cinder.spec.scheduler.deployment)
     consent = cinder.metadata.annotations.get(CONSENT, "")
     settings = {
         "consent": consent,
@@ -70,5 +78,12 @@ def _job(cinder: Cinder, *, was_deployed: bool) -> JsonObject:
     # Stranded volumes must not delay a running Cinder's move to another server. Its status names them.
     if not was_deployed:
         settings["volumeHost"] = cinder.metadata.name
+        return check_job(cinder.instance, placement, settings)
 
-    return check_job(cinder.instance, with_defaults(cinder.spec.scheduler.deployment), settings)
+    settings["served"] = _SERVED
+    if forced := cinder.metadata.annotations.get(FORCE_ROLLOUT):
+        settings["forced"] = forced
+
+    record = secret_volume("served", _SERVED, f"{cinder.metadata.name}-{served_suffix(NAME)}")
+    optional = Volume(record.name, record.path, {"secret": {**record.source["secret"], "optional": True}})
+    return check_job(cinder.instance, placement, settings, [optional])

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cached_property
 
+from moorage.cinder.types.service import DETACHING_PHASES
 from moorage.cinder.workload import names
 from moorage.core.meta import JsonObject, is_terminating, status_of, text_at, value_at
 
@@ -24,7 +25,8 @@ class AttachedBackend:
 
     @cached_property
     def deleting(self) -> bool:
-        return is_terminating(self.stored)
+        """Whether it is being detached. A backend whose deletion waits for its volumes is still attached."""
+        return is_terminating(self.stored) and self.service["phase"] in DETACHING_PHASES
 
     def text(self, *path: str) -> str:
         """A string in the spec, or ""."""

@@ -78,11 +78,14 @@ def backup_files(
 
     own = {}
     if pool := target.pool:
-        key = ceph.read_key(secrets.get(pool.key_secret_ref.name), pool.key_secret_ref.name)
-        if isinstance(key, SecretFault):
-            return SecretFault(f"{target.path}.keySecretRef: {key}", missing=key.missing)
+        if keyring is None:
+            key = ceph.read_key(secrets.get(pool.key_secret_ref.name), pool.key_secret_ref.name)
+            if isinstance(key, SecretFault):
+                return SecretFault(f"{target.path}.keySecretRef: {key}", missing=key.missing)
+            keyring = ceph.keyring_file(pool.user, key)
+
         files[CEPH_PREFIX + ceph.config_name(pool)] = ceph.config_file(pool)
-        own[ceph.keyring_name(pool.cluster_name, pool.user)] = keyring or ceph.keyring_file(pool.user, key)
+        own[ceph.keyring_name(pool.cluster_name, pool.user)] = keyring
 
     access = storage_access(backends, mounted, own)
     files |= {CEPH_PREFIX + name: text for name, text in access.keyrings.items()}

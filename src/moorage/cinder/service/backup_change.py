@@ -1,4 +1,7 @@
-"""Keep the backup service on its running storage settings until the new ones have passed their test."""
+"""Keep the backup service on its running storage settings until the new ones have passed their test.
+
+A target that is removed or replaced is kept too, so everything about it can be read from the mounted files.
+"""
 
 from __future__ import annotations
 
@@ -12,10 +15,11 @@ from moorage.cinder.types.backend import Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.workload.storage_check import Access
 from moorage.core.meta import JsonObject, text_at
+from moorage.openstack.types import NameRef
 from moorage.render.ini import read_ini
 
 from .backup import CEPH_PREFIX, CONFIG_FILE, TARGET_ANNOTATION
-from .backup_target import BackupTarget
+from .backup_target import BLOCK, BackupTarget
 
 _STORAGE_OPTIONS: Final[tuple[str, ...]] = (
     "backup_ceph_conf", "backup_ceph_user", "backup_ceph_pool", "backup_share", "backup_mount_options",
@@ -24,7 +28,7 @@ _STORAGE_OPTIONS: Final[tuple[str, ...]] = (
 
 @dataclass(frozen=True, slots=True)
 class RunningTarget:
-    """The declared target, with the storage settings and the keyring that the backup Deployment has."""
+    """The target with the storage settings and the keyring that the backup Deployment has."""
 
     target: BackupTarget
     keyring: str | None = field(default=None, repr=False)
@@ -39,37 +43,44 @@ def access_to(storage: CephPool | Nfs, secret: str) -> Access:
 
 
 def running_target(
-    declared: BackupTarget, deployment: JsonObject, mounted: Mapping[str, bytes]
+    declared: BackupTarget | None, deployment: JsonObject, mounted: Mapping[str, bytes]
 ) -> RunningTarget | None:
-    """Read the storage settings from the `mounted` files, or return None if they belong to another target.
-
-    Holding back a replacement would send backups to the storage of a target that was removed.
-    """
+    """Read the target from the `mounted` files. An edited target keeps its declared options, except for the storage."""
     text = {name: data.decode(errors="replace") for name, data in mounted.items()}
     config = read_ini(text.get(CONFIG_FILE, "")).get("DEFAULT", {})
-    if config.get("backup_driver") != declared.options["backup_driver"]:
+    storage = _storage_in(config, text)
+    if storage is None:
         return None
 
-    options = {name: config.get(name, "") for name in _STORAGE_OPTIONS if name in declared.options}
-    is_same_target = text_at(deployment, "metadata", "annotations", TARGET_ANNOTATION) == declared.name
-    is_same_pool = declared.pool is not None and options["backup_ceph_pool"] == declared.pool.pool
-    if not is_same_target and not is_same_pool:
+    keyring = text.get(access_to(storage, "").keyring)
+    if isinstance(storage, CephPool) and keyring is None:
         return None
 
-    target = replace(declared, options={**declared.options, **options})
-    if isinstance(declared.storage, Nfs):
-        export = declared.storage.mounted_as(options["backup_share"], options["backup_mount_options"])
-        return RunningTarget(replace(target, storage=export))
+    name = text_at(deployment, "metadata", "annotations", TARGET_ANNOTATION) or BLOCK
+    if declared and declared.name == name and declared.options["backup_driver"] == config.get("backup_driver"):
+        options = {option: config.get(option, "") for option in _STORAGE_OPTIONS if option in declared.options}
+        return RunningTarget(replace(declared, storage=storage, options=declared.options | options), keyring)
 
-    identity = {
-        "cluster_name": PurePosixPath(options["backup_ceph_conf"]).stem,
-        "user": options["backup_ceph_user"],
-        "pool": options["backup_ceph_pool"],
-    }
-    pool = declared.storage.model_copy(update=identity)
-    files = access_to(pool, "")
-    monitors = ceph.monitors_in(text.get(files.config, ""))
-    if not monitors or files.keyring not in text:
+    path = BLOCK if name == BLOCK else "spec.nfs" if isinstance(storage, Nfs) else "spec.rbd"
+    return RunningTarget(BackupTarget(storage, path, name, config), keyring)
+
+
+def _storage_in(config: Mapping[str, str], files: Mapping[str, str]) -> CephPool | Nfs | None:
+    """Rebuild the storage's settings. The files name neither a pool's networks nor the Secret of its key."""
+    if share := config.get("backup_share"):
+        server, _, path = share.partition(":")
+        return Nfs.model_construct(server=server, path=path, mount_options=config.get("backup_mount_options", ""))
+
+    cluster = PurePosixPath(config.get("backup_ceph_conf", ""))
+    monitors = ceph.monitors_in(files.get(CEPH_PREFIX + cluster.name, ""))
+    if not monitors:
         return None
 
-    return RunningTarget(replace(target, storage=pool.model_copy(update={"monitors": monitors})), text[files.keyring])
+    return CephPool.model_construct(
+        pool=config.get("backup_ceph_pool", ""),
+        user=config.get("backup_ceph_user", ""),
+        monitors=monitors,
+        networks=(),
+        cluster_name=cluster.stem,
+        key_secret_ref=NameRef.model_construct(name=""),
+    )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorage.cinder.workload import storage_check
+from moorage.cinder.workload import empty_check, storage_check
 from moorage.cinder.workload.availability import STARTING, is_overdue, service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.exports import one_machine_advice, one_machine_write_advice
@@ -22,7 +22,15 @@ from .state import CinderState
 from .verdict import logs_command
 
 
+def backup_job_names(cinder: str) -> tuple[str, str]:
+    """Name the Jobs that test a change of the target, and its removal."""
+    return storage_check.job_name(f"{cinder}-{BACKUP}"), empty_check.job_name(f"{cinder}-{BACKUP}")
+
+
 def storage_hold(state: CinderState, files: BackupFiles) -> storage_check.Hold | None:
+    if removal := state.backup_removal:
+        return removal.hold(state.cinder, state.baseline, state.run_of(removal.job_name))
+
     change = state.backup_change
     cinder = state.cinder
     if change is None or mounts_files(state.owned(DEPLOYMENT, BACKUP), files):
@@ -52,7 +60,7 @@ def held_backup_change(state: CinderState) -> HeldChange | None:
         return HeldChange("WaitingForCredentials", "", str(files), (f"{target.path}.keySecretRef",))
     if isinstance(files, Stalled):
         return HeldChange(files.reason, "", files.message, ("spec.extraOptions",))
-    if refusal := missing_host_mount(state, files):
+    if state.backup_removal is None and (refusal := missing_host_mount(state, files)):
         return HeldChange(refusal.reason, "", refusal.message, ("spec.nfs.server", "spec.nfs.path"))
 
     hold = storage_hold(state, files) if isinstance(state.rendered, SharedObjects) else None

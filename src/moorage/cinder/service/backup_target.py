@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import Final
 
 from pydantic import ValidationError
 
@@ -19,6 +20,8 @@ from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.openstack.options import allowed
 
+BLOCK: Final = "spec.backup.ceph"
+
 
 @dataclass(frozen=True, slots=True)
 class BackupTarget:
@@ -28,18 +31,16 @@ class BackupTarget:
         path: the field that declares the storage, for messages.
         options: the driver's options.
         extra: the user's options.
-        backend: the resource that declares it, or None for the Cinder's block.
+        name: that of the resource or block that declares it, or declared it.
+        backend: the resource that declares it now, if there is one.
     """
 
     storage: CephPool | Nfs
     path: str
+    name: str
     options: dict[str, str]
     extra: dict[str, str] = field(default_factory=dict, repr=False)
     backend: CinderBackupBackend | None = None
-
-    @property
-    def name(self) -> str:
-        return f"{KIND.kind}/{self.backend.metadata.name}" if self.backend else self.path
 
     @property
     def all_options(self) -> dict[str, str]:
@@ -61,7 +62,7 @@ def backup_target(cinder: Cinder, stored: Iterable[JsonObject]) -> BackupTarget 
     one.
     """
     if pool := cinder.spec.backup_target:
-        return BackupTarget(pool, "spec.backup.ceph", _ceph_options(pool))
+        return BackupTarget(pool, BLOCK, BLOCK, _ceph_options(pool))
     for obj in sorted(stored, key=lambda obj: (obj["metadata"].get("creationTimestamp", ""), obj["metadata"]["name"])):
         with suppress(ValidationError):  # its own controller reports that
             if not is_terminating(obj) and (target := _declared(KIND.parse({**obj, "status": None}))):
@@ -71,13 +72,14 @@ def backup_target(cinder: Cinder, stored: Iterable[JsonObject]) -> BackupTarget 
 
 def _declared(backend: CinderBackupBackend) -> BackupTarget | None:
     spec = backend.spec
+    name = f"{KIND.kind}/{backend.metadata.name}"
     extra = {
         key: value
         for key, value in allowed(spec.extra_options or {}).items()
         if OPTION_NAME.fullmatch(key) and key.lower() not in DENIED
     }
     if spec.rbd is not None:
-        return BackupTarget(spec.rbd, "spec.rbd", _ceph_options(spec.rbd), extra, backend)
+        return BackupTarget(spec.rbd, "spec.rbd", name, _ceph_options(spec.rbd), extra, backend)
     if spec.nfs is None:
         return None
     options = {
@@ -88,7 +90,7 @@ def _declared(backend: CinderBackupBackend) -> BackupTarget | None:
         "backup_file_size": str(spec.file_size),
         "backup_compression_algorithm": spec.compression,
     }
-    return BackupTarget(spec.nfs, "spec.nfs", options, extra, backend)
+    return BackupTarget(spec.nfs, "spec.nfs", name, options, extra, backend)
 
 
 def _ceph_options(pool: CephPool) -> dict[str, str]:

@@ -16,7 +16,7 @@ from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, re
 from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
-from . import delegation, queues
+from . import delegation, policy_defaults, queues
 
 Sections = dict[str, dict[str, str]]
 AUTHTOKEN: Final = "keystone_authtoken"
@@ -26,20 +26,21 @@ _HEARTBEAT_SECONDS: Final = "15"
 
 
 def config_files(
-    cinder: Cinder, policy: JsonObject | None, running: str = "", queue_type: QueueType = "Quorum"
+    cinder: Cinder,
+    policy: JsonObject | None,
+    running: str = "",
+    queue_type: QueueType = "Quorum",
+    *,
+    keeps_old_policy: bool = False,
 ) -> dict[str, bytes]:
     """Render the files of the configuration ConfigMap. `running` is the deployed cinder.conf. Raises ConfigFault."""
     spec = cinder.spec
     if why := unreadable_message(option_types(cinder), spec.extra_config or {}, read_ini(running)):
         raise _fault(f"spec.extraConfig: {why}", "spec.extraConfig")
 
-    try:
-        rules = oslo.policy_rules(spec.policy_overrides, policy)
-    except oslo.ConfigFault as fault:
-        raise _fault(str(fault), "spec.policyOverrides.configMapRef") from None
-
+    rules = policy_rules(spec, policy)
     sections = _owned_sections(cinder)
-    for section, options in _defaults(spec, queue_type).items():
+    for section, options in _defaults(spec, queue_type, keeps_old_policy=keeps_old_policy).items():
         sections[section] = {**options, **sections.get(section, {})}
     for section, options in (spec.extra_config or {}).items():
         sections[section] = {**sections.get(section, {}), **allowed(options)}
@@ -54,7 +55,15 @@ def config_files(
 
     if spec.policy_overrides is not None:
         found[oslo.POLICY_FILE] = oslo.policy_file(rules)
+        found |= oslo.shadowing_files(spec.policy_overrides, policy)
     return {name: text.encode() for name, text in found.items()}
+
+
+def policy_rules(spec: CinderSpec, policy: JsonObject | None) -> dict[str, str]:
+    try:
+        return oslo.policy_rules(spec.policy_overrides, policy)
+    except oslo.ConfigFault as fault:
+        raise _fault(str(fault), "spec.policyOverrides.configMapRef") from None
 
 
 def _fault(message: str, path: str) -> oslo.ConfigFault:
@@ -145,7 +154,7 @@ def _owned_sections(cinder: Cinder) -> Sections:
     return sections
 
 
-def _defaults(spec: CinderSpec, queue_type: QueueType) -> Sections:
+def _defaults(spec: CinderSpec, queue_type: QueueType, *, keeps_old_policy: bool) -> Sections:
     """The options that extraConfig may replace without a warning. A section with its own login is left alone."""
     extra = normalized(spec.extra_config or {})
     # Cinder tests the section's own auth_type before it follows auth_section.
@@ -156,6 +165,8 @@ def _defaults(spec: CinderSpec, queue_type: QueueType) -> Sections:
         queues.SECTION: {**queues.options(queue_type), "heartbeat_timeout_threshold": _HEARTBEAT_SECONDS},
         "database": {"connection_recycle_time": str(RECYCLE_SECONDS)},
     }
+    if not keeps_old_policy:
+        sections[policy_defaults.SECTION] = {policy_defaults.OPTION: "true"}
     for name, options in (("nova", {**login, "interface": "internal"}), ("glance", login)):
         if not extra.get(name, {}).keys() & {"auth_type", "auth_plugin", "auth_section"}:
             sections[name] = options

@@ -14,7 +14,7 @@ from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
 from moorage.openstack.sql_account import Account
 from moorage.openstack.trial import database
 from moorage.openstack.trial.connection import Connection, Unusable
-from moorage.openstack.trial.decide import Live, Trial, served_connection
+from moorage.openstack.trial.decide import Live, Omission, Trial, served_connection
 from moorage.openstack.trial.job import TrialCommand
 
 from . import queues
@@ -28,6 +28,7 @@ NAMES: Final = (database.NAME, BROKER, IDENTITY)
 _BROKER_SECRET: Final = "spec.messaging.secretRef"  # noqa: S105 - a field
 _BROKER_CA: Final = "spec.messaging.tls.caBundleSecretRef"
 _USER_SECRET: Final = "spec.serviceUser.secretRef"  # noqa: S105 - a field
+_LOST_TLS: Final = Omission("spec.messaging.tls", "TLS", "plain text", is_weaker=True, can_be_stated=False)
 _LOGIN_OPTIONS: Final = (
     "auth_url", "username", "user_domain_name", "project_name", "project_domain_name", "interface", "region_name",
     "cafile", "insecure", "service_token_roles",
@@ -115,11 +116,11 @@ def trials_of(
     if broker := served_connection(instance, BROKER, live):  # the pods lag behind it during a rollout
         queues_in_use = _queue_type(broker)
 
-    return Trials(
-        of_database,
-        trial(BROKER, _broker(spec, secrets, queues.choose(spec, queues_in_use)), _broker_options(spec)),
-        trial(IDENTITY, _identity(spec, secrets)),
-    )
+    of_broker = trial(BROKER, _broker(spec, secrets, queues.choose(spec, queues_in_use)), _broker_options(spec))
+    if broker and broker.values.get("ca-file") and spec.messaging.tls is None:
+        of_broker = replace(of_broker, omission=_LOST_TLS)
+
+    return Trials(of_database, of_broker, trial(IDENTITY, _identity(spec, secrets)))
 
 
 def brokers_of(connection: Connection | Unusable) -> tuple[str, ...]:

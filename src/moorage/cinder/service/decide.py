@@ -10,11 +10,11 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.cinder.types.service import PROFILE
-from moorage.cinder.workload import storage_check
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
 from moorage.core.conditions import find
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.meta import JsonObject, is_terminating, text_at
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
@@ -23,17 +23,18 @@ from moorage.openstack.external.autoscaling import autoscaled
 from moorage.openstack.external.rules import feature_problem, feature_rule, is_autoscaled, prerequisite
 from moorage.openstack.jobs import JobReasons, job_state
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
+from moorage.openstack.lost_lines import lost_network_policy
 from moorage.openstack.pods import API
 from moorage.openstack.trial.run import leftover
 from moorage.openstack.workloads import HEALTHY_FOR, api_problem
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
-from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
+from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 
 from . import adoption, decide_trials, invariants, manifests
 from .backup import BackupFiles, backup_deployment, mounts_files
-from .backup_status import missing_host_mount, monitor_fault, storage_hold
+from .backup_status import backup_job_names, missing_host_mount, monitor_fault, storage_hold
 from .decide_backends import backends_projected, migration, orphans_removed, volume_services
 from .network import held_egress, network_policy
 from .render import SharedObjects
@@ -60,6 +61,21 @@ def config(state: CinderState) -> RuleResult:
     return state.once("Config", *children) or Satisfied("SecretsAvailable")
 
 
+def declared_config(state: CinderState) -> RuleResult:
+    """Report the lines that the configuration keeps. Other edits still apply."""
+    held = state.rendered.held if isinstance(state.rendered, SharedObjects) else None
+    return Waiting(CHANGE_HELD_BACK, held.message, after=HEALTHY_FOR) if held else NOT_APPLICABLE
+
+
+def held_network(state: CinderState) -> HeldChange | None:
+    return lost_network_policy(state.cinder, state.cinder.spec.network_policy, state.owned(NETWORK_POLICY))
+
+
+def declared_network(state: CinderState) -> RuleResult:
+    held = held_network(state)
+    return Waiting(CHANGE_HELD_BACK, held.message, after=HEALTHY_FOR) if held else NOT_APPLICABLE
+
+
 def network(state: CinderState) -> RuleResult:
     if "NetworkPolicy" in state.done and state.cinder.spec.network_policy is not None:
         return Satisfied("NetworkPolicyReady")  # building the policy again would read every backend
@@ -72,7 +88,7 @@ def network(state: CinderState) -> RuleResult:
         state.cinder, state.backends, state.backup_target, baseline.brokers if baseline else (), held
     ):
         return Plan("NetworkPolicy", (Ensure(NETWORK_POLICY, desired),))
-    live = state.owned(NETWORK_POLICY)
+    live = None if held_network(state) else state.owned(NETWORK_POLICY)
     return (live and state.once("NetworkPolicy", Remove(NETWORK_POLICY, live))) or Satisfied("NetworkPolicyNotRequired")
 
 
@@ -144,7 +160,8 @@ def scheduler(state: CinderState) -> RuleResult:
 def backup(state: CinderState) -> RuleResult:
     files = state.backup
     cinder = state.cinder
-    if files is None:
+    is_empty = state.backup_removal and isinstance(files, BackupFiles) and not storage_hold(state, files)
+    if files is None or is_empty:
         live = state.owned(DEPLOYMENT, BACKUP)
         stop = live and not is_terminating(live) and state.once("Backup", Remove(DEPLOYMENT, live, "Foreground"))
         return stop or Satisfied("BackupNotRequired")
@@ -159,7 +176,7 @@ def backup(state: CinderState) -> RuleResult:
         cinder = paused.cinder
     elif waits_for := _rollout_waits_for(state, BACKUP):
         return Waiting("WaitingForBackup", f"the change is rolled out to {waits_for} first", after=_POLL)
-    if refusal := missing_host_mount(state, files):
+    if state.backup_removal is None and (refusal := missing_host_mount(state, files)):
         return refusal
 
     hold = storage_hold(state, files)
@@ -279,8 +296,9 @@ def purge(state: CinderState) -> RuleResult:
 
 
 def _remove_check_job(state: CinderState) -> Plan | None:
-    live = state.live.get((JOB.kind, storage_check.job_name(f"{state.name}-{BACKUP}")))
-    actions = () if state.backup_change else leftover(JOB, live, state.uid)
+    pending = zip(backup_job_names(state.name), (state.backup_change, state.backup_removal), strict=True)
+    unneeded = (state.live.get((JOB.kind, name)) for name, change in pending if change is None)
+    actions = [action for job in unneeded for action in leftover(JOB, job, state.uid)]
     return state.once("KeyCheck", *actions) if actions else None
 
 
@@ -390,6 +408,8 @@ GROUPS: Final[Groups[CinderState, Plan]] = (
     ),
     (Rule("NetworkPolicyReady", network), Rule("SecretsReady", config)),
     (
+        Rule("NetworkPolicyReady", declared_network, blocking=False),
+        Rule("SecretsReady", declared_config, blocking=False),
         Rule("SecretsReady", decide_trials.database_secret, blocking=False),
         Rule("SecretsReady", decide_trials.broker_tested, blocking=False),
         Rule("SecretsReady", decide_trials.identity_tested, blocking=False),

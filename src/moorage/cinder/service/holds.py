@@ -10,13 +10,13 @@ from moorage.cinder.workload.names import SCHEDULER
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange, combined
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
+from moorage.openstack.adoption.decide import objection
 from moorage.openstack.kinds import DEPLOYMENT
 
 from . import invariants
 from .backup_status import held_backup_change
-from .decide import migration_blocker, release_fault
+from .decide import held_network, migration_blocker, release_fault
 from .decide_trials import identity_progress, progress_of
-from .render import Unrendered
 from .state import CinderState
 from .upgrade import gate, trial
 
@@ -34,8 +34,8 @@ def _holds(state: CinderState, database: Condition | None) -> Iterator[HeldChang
     if errors := list(invariants.errors(state.declared.spec)):
         message = "; ".join(error.message for error in errors)
         yield HeldChange("ConfigError", "", message, tuple(error.path for error in errors))
-    if isinstance(state.rendered, Unrendered):
-        yield state.rendered.held
+    yield state.rendered.held
+    yield held_network(state)
 
     yield progress_of(state, state.trials.database).held
     yield progress_of(state, state.trials.broker).held
@@ -44,13 +44,14 @@ def _holds(state: CinderState, database: Condition | None) -> Iterator[HeldChang
     if fault := release_fault(state) or migration_blocker(state):
         yield HeldChange(fault.reason, "", fault.message, _RELEASE)
     yield trial.held_image(state)
-    if database is not None and database.reason in (EXISTING_DATABASE, "DBSyncFailed", "ExpandFailed"):
-        is_about_server = state.is_moving or database.reason == EXISTING_DATABASE
-        yield HeldChange(database.reason, "", database.message, ("spec.database",) if is_about_server else _RELEASE)
+    if database is not None and database.reason == EXISTING_DATABASE:
+        yield objection(state.database_findings, state.cinder.status.held_change, database.message)
+    elif database is not None and database.reason in ("DBSyncFailed", "ExpandFailed"):
+        yield HeldChange(database.reason, "", database.message, ("spec.database",) if state.is_moving else _RELEASE)
 
     yield _behind_scheduler(state)
     yield gate.pause(state)
-    if state.cinder.spec.backup_target:
+    if state.cinder.spec.backup_target or state.backup_removal:
         yield held_backup_change(state)
 
 

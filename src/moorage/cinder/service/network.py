@@ -12,8 +12,9 @@ from urllib.parse import urlsplit
 from moorage.cinder import ceph
 from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec
 from moorage.cinder.workload.pods import MONITOR_PORT
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.openstack import workloads
+from moorage.openstack.kinds import NETWORK_POLICY
 
 from .attached import AttachedBackend
 from .backup_target import BackupTarget
@@ -25,6 +26,7 @@ from .transport import broker_addresses
 _CEPH_MONITOR_PORTS: Final = (3300, 6789)
 _CEPH_DAEMON_PORTS: Final = range(6800, 7569)
 """The default of `ms_bind_port_min` and `ms_bind_port_max`. Older releases stop at 7300."""
+_CEPH_DAEMONS: Final = {"protocol": "TCP", "port": _CEPH_DAEMON_PORTS[0], "endPort": _CEPH_DAEMON_PORTS[-1]}
 _GLANCE_PORT = 9292
 _NOVA_PORT = 8774
 _NFS_PORT: Final = 2049
@@ -37,6 +39,7 @@ class HeldEgress:
 
     ports: frozenset[int] = frozenset()
     monitors: tuple[str, ...] = ()
+    networks: tuple[str, ...] = ()
 
 
 def held_egress(state: CinderState) -> HeldEgress:
@@ -54,7 +57,17 @@ def held_egress(state: CinderState) -> HeldEgress:
     if backup and backup.pool:
         monitors += backup.pool.monitors
 
-    return HeldEgress(frozenset(ports), tuple(monitors))
+    declared = {item for backend in state.backends for item in backend.texts("rbd", "monitors")}
+    is_leaving_monitors = bool(backup and backup.pool) or not declared.issuperset(monitors)
+    networks = _ceph_networks(state.owned(NETWORK_POLICY)) if is_leaving_monitors else ()
+    return HeldEgress(frozenset(ports), tuple(monitors), networks)
+
+
+def _ceph_networks(policy: JsonObject | None) -> tuple[str, ...]:
+    """Read the networks of the running settings from the policy, because the pods' files do not have them."""
+    rules = policy["spec"].get("egress") or () if policy else ()
+    ceph_rule: JsonObject = next((rule for rule in rules if _CEPH_DAEMONS in rule.get("ports", ())), {})
+    return tuple(text_at(peer, "ipBlock", "cidr") for peer in ceph_rule.get("to", ()))
 
 
 def network_policy(
@@ -91,7 +104,7 @@ def network_policy(
     if target := backup.pool if backup else None:
         networks = [*networks, *target.networks]
         monitors = [*monitors, *target.monitors]
-    if cidrs := sorted(filter(_is_canonical, set(networks))):
+    if cidrs := sorted(filter(_is_canonical, {*networks, *held.networks})):
         policy["spec"]["egress"].insert(2, _ceph_rule(cidrs, {*monitors, *held.monitors}))
 
     return policy
@@ -110,10 +123,9 @@ def _service_ports(spec: CinderSpec, brokers: Sequence[str]) -> set[int]:
 
 def _ceph_rule(cidrs: Iterable[str], monitors: Iterable[str]) -> JsonObject:
     single = sorted({*_CEPH_MONITOR_PORTS, *(port for port in _ports(monitors) if port not in _CEPH_DAEMON_PORTS)})
-    daemons = {"protocol": "TCP", "port": _CEPH_DAEMON_PORTS[0], "endPort": _CEPH_DAEMON_PORTS[-1]}
     return {
         "to": [{"ipBlock": {"cidr": cidr}} for cidr in cidrs],
-        "ports": [*({"protocol": "TCP", "port": port} for port in single), daemons],
+        "ports": [*({"protocol": "TCP", "port": port} for port in single), {**_CEPH_DAEMONS}],
     }
 
 

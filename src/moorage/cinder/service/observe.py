@@ -8,10 +8,11 @@ from typing import Final
 
 from moorage.cinder import ceph, indices, metrics
 from moorage.cinder.backend.manifests import mounted_secret
+from moorage.cinder.scripts.monitors.stored_data import BACKUPS
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, Cinder, parse_cinder
-from moorage.cinder.workload import storage_check
+from moorage.cinder.workload import empty_check, storage_check
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.failures import confidential_values, list_pods, pod_failures
 from moorage.cinder.workload.health import pod_report
@@ -52,7 +53,8 @@ from .api_probe import api_health, probe_api
 from .attached import AttachedBackend
 from .autoscaling import vertical_autoscalers
 from .backup import BackupFiles, backup_files, backup_secret
-from .backup_change import access_to, running_target
+from .backup_change import RunningTarget, access_to, running_target
+from .backup_status import backup_job_names
 from .backup_target import BackupTarget, backup_target
 from .credentials import Secrets, secret_names
 from .findings import CinderFindings, cinder_findings
@@ -111,8 +113,9 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         for suffix in suffixes
         if (child := ctx.cache.get(kind, Key(key.namespace, key.name + suffix))) is not None
     }
-    if check_job := ctx.cache.get(JOB, Key(key.namespace, storage_check.job_name(f"{key.name}-{BACKUP}"))):
-        live[JOB.kind, check_job["metadata"]["name"]] = check_job
+    for name in backup_job_names(key.name):
+        if check_job := ctx.cache.get(JOB, key._replace(name=name)):
+            live[JOB.kind, name] = check_job
 
     candidate = _candidate(cinder, deployments, live)
     if candidate and candidate.fallback:
@@ -122,7 +125,13 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
     )
     migrates = bool(cinder.spec.volume.migrate_to)
-    needs_files = target or migrates or candidate or cinder.spec.network_policy
+    needs_files = (
+        target
+        or (DEPLOYMENT.kind, f"{key.name}-{BACKUP}") in live
+        or migrates
+        or candidate
+        or cinder.spec.network_policy
+    )
     mounted = _mounted_files(ctx, cinder, backends) if needs_files else {}
     secrets = _secrets(ctx, cinder, target)
 
@@ -169,12 +178,10 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
     )
     _measure(state)
 
-    if target and (deployment := state.owned(DEPLOYMENT, BACKUP)):
+    if deployment := state.owned(DEPLOYMENT, BACKUP):
         labels = cinder.instance.selector(BACKUP)
-        state = replace(
-            state, backup_pod=await pod_report(ctx, (KIND.resource, key), cinder.instance, deployment, key.name, labels)
-        )
-        state = _with_backup_change(ctx, state, deployment, secrets)
+        pod = await pod_report(ctx, (KIND.resource, key), cinder.instance, deployment, key.name, labels)
+        state = _with_running_target(ctx, replace(state, backup_pod=pod), deployment, secrets)
 
     state = replace(state, health=await api_health(ctx, state))
     state = replace(state, probed=await probe_api(ctx, state), audit=await _audit(ctx, state))
@@ -206,35 +213,65 @@ async def _audit(ctx: ReconcileContext, state: CinderState) -> CinderFindings:
     return cinder_findings(cinder, state.backends, report.diagnosis.inventory if report.diagnosis else None, state.now)
 
 
-def _with_backup_change(
+def _with_running_target(
     ctx: ReconcileContext, state: CinderState, deployment: JsonObject, secrets: Secrets
 ) -> CinderState:
-    """Add the change of the backup target, if it needs a test. The backends' keys reach the pod meanwhile."""
+    """Keep the backup service's target, if it is changed or removed. The backends' keys reach the pod meanwhile."""
     declared = state.backup
-    name = backup_secret(deployment)
-    if not isinstance(declared, BackupFiles) or name == declared.bundle.name:
+    is_changed = isinstance(declared, BackupFiles) and backup_secret(deployment) != declared.bundle.name
+    is_removed = declared is None and not is_terminating(deployment)
+    if not (is_changed or is_removed):
         return state
-    secret = ctx.cache.get(SECRET, Key(state.cinder.metadata.namespace, name))
+
+    secret = ctx.cache.get(SECRET, Key(state.cinder.metadata.namespace, backup_secret(deployment)))
     if secret is None or not controlled_by(secret, state.uid):
         return state
 
-    target = declared.target
-    running = running_target(target, deployment, secret_data(secret))
+    running = running_target(state.backup_target, deployment, secret_data(secret))
     held = running and backup_files(
         state.cinder, running.target, state.backends, state.mounted, secrets, running.keyring
     )
     if running is None or not isinstance(held, BackupFiles):
         return state
 
+    if isinstance(declared, BackupFiles):
+        return _with_backup_change(state, declared, running, held, secrets)
+    return _with_backup_removal(state, deployment, held)
+
+
+def _with_backup_removal(state: CinderState, deployment: JsonObject, held: BackupFiles) -> CinderState:
+    """Serve the removed target like a declared one, unless its removal is forced."""
+    revision = empty_check.revision_of(deployment["metadata"]["uid"])
+    if is_forced(state.cinder.metadata.annotations, revision):
+        return state
+
+    removal = empty_check.Removal(
+        owner=BACKUPS,
+        job_name=empty_check.job_name(f"{state.name}-{BACKUP}"),
+        labels=state.cinder.instance.selector(empty_check.EMPTY_CHECK),
+        revision=revision,
+        now=state.now,
+        status=state.cinder.status,
+    )
+    return replace(state, backup_removal=removal, backup_target=held.target, backup=held, held_backup=held)
+
+
+def _with_backup_change(
+    state: CinderState, declared: BackupFiles, running: RunningTarget, held: BackupFiles, secrets: Secrets
+) -> CinderState:
+    """Add the change of the backup target, if it needs a test."""
+    target = declared.target
     resource = target.backend or state.cinder
     key_secret = secrets[target.pool.key_secret_ref.name] if target.pool else None
     key_version = text_at(key_secret, "metadata", "resourceVersion")
     new = access_to(target.storage, declared.bundle.name)
+    keyring = declared.bundle.data.get(new.keyring)
     change = storage_check.StorageChange(
         path=target.path,
+        owner=BACKUPS,
         new=new,
-        running=access_to(running.target.storage, name),
-        has_new_key=not ceph.is_same_key(declared.bundle.data.get(new.keyring, b""), (running.keyring or "").encode()),
+        running=access_to(running.target.storage, backup_secret(state.owned(DEPLOYMENT, BACKUP))),
+        has_new_key=keyring is not None and not ceph.is_same_key(keyring, (running.keyring or "").encode()),
         revision=storage_check.revision_of(resource, key_version),
         now=state.now,
         host_mounts=state.host_mounts,
@@ -269,10 +306,10 @@ def _policy(ctx: ReconcileContext, cinder: Cinder) -> JsonObject | None:
     return ctx.cache.get(CONFIG_MAP, Key(cinder.metadata.namespace, ref.name)) if ref else None
 
 
-def _running_config(ctx: ReconcileContext, key: Key, live: Mapping[tuple[str, str], JsonObject]) -> str:
+def _running_config(ctx: ReconcileContext, key: Key, live: Mapping[tuple[str, str], JsonObject]) -> Mapping[str, str]:
     baseline = baseline_of(live.get((DEPLOYMENT.kind, f"{key.name}-{SCHEDULER}")))
     config = ctx.cache.get(CONFIG_MAP, Key(key.namespace, baseline.config)) if baseline else None
-    return text_at(config, "data", "cinder.conf")
+    return (config or {}).get("data") or {}
 
 
 def _installed_release(cinder: Cinder, live: Mapping[tuple[str, str], JsonObject]) -> str | None:

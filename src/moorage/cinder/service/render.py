@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from moorage.cinder.types.service import Cinder
@@ -11,26 +12,34 @@ from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.openstack.kinds import CONFIG_MAP, SECRET
+from moorage.openstack.lost_lines import Lines
 from moorage.openstack.oslo import ConfigFault
 from moorage.openstack.trial.connection import Unusable
 from moorage.openstack.trial.decide import served_suffix
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project
 
-from . import delegation
-from .conf import config_files
+from . import delegation, policy_defaults
+from .conf import config_files, policy_rules
 from .connections import BROKER, Trials
 from .credentials import POLL, Credentials, Secrets
+from .edits import kept_lines
 
 
 @dataclass(frozen=True, slots=True)
 class SharedObjects:
-    """The objects that all pods of a Cinder depend on."""
+    """The objects that all pods of a Cinder depend on.
+
+    Args:
+        held: the edits for which the configuration keeps its running lines.
+    """
 
     credentials: Credentials = field(repr=False)
     config: Bundle
     scripts: Bundle = field(repr=False)
     baseline: Baseline
+    held: HeldChange | None = None
+    keeps_old_policy: bool = False
 
     def children(self, cinder: Cinder, *, connect: bool = True) -> tuple[Ensure | Project, ...]:
         place = (cinder.metadata.namespace, cinder.ref, cinder.instance.labels)
@@ -54,9 +63,14 @@ class Unrendered:
 
 
 def render_shared(
-    cinder: Cinder, trials: Trials, secrets: Secrets, policy: JsonObject | None, release: str, running: str = ""
+    cinder: Cinder,
+    trials: Trials,
+    secrets: Secrets,
+    policy: JsonObject | None,
+    release: str,
+    running: Mapping[str, str] | None = None,
 ) -> SharedObjects | Unrendered:
-    """Render the shared objects. `release` is installed, and `running` is its cinder.conf."""
+    """Render the shared objects. `release` is installed, and `running` has its configuration files."""
     spec = cinder.spec
     name = cinder.metadata.name
     credentials = trials.credentials()
@@ -67,11 +81,23 @@ def render_shared(
     if isinstance(ca_files, Waiting):
         return Unrendered(ca_files, ("spec.delegation.caBundleSecretRef",))
 
+    running = running or {}
+    lines = Lines.mounted(running, "cinder.conf")
+    keeps_old_policy = policy_defaults.keeps_old_policy(spec, release, lines.options)
     try:
-        config = Bundle(f"{name}-config", config_files(cinder, policy, running, credentials.queue_type) | ca_files)
+        kept = kept_lines(lines, spec, policy_rules(spec, policy)).unless_forced(cinder.metadata.annotations)
+        served = spec.model_copy(update=kept.spec_fields(spec.extra_config, spec.policy_overrides))
+        files = config_files(
+            cinder.model_copy(update={"spec": served}),
+            policy,
+            running.get("cinder.conf", ""),
+            credentials.queue_type,
+            keeps_old_policy=keeps_old_policy,
+        )
     except ConfigFault as fault:
         return Unrendered(Stalled("ConfigError", str(fault)), fault.held.fields if fault.held else ())
 
+    config = Bundle(f"{name}-config", files | ca_files)
     scripts = scripts_bundle(cinder)
     baseline = Baseline(
         image=spec.image,
@@ -86,4 +112,4 @@ def render_shared(
         queue_type=credentials.queue_type,
         database_tls=spec.database.active_tls,
     )
-    return SharedObjects(credentials, config, scripts, baseline)
+    return SharedObjects(credentials, config, scripts, baseline, kept.held("Cinder"), keeps_old_policy)

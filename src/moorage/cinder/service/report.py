@@ -29,7 +29,7 @@ from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
 
-from . import verdict
+from . import policy_defaults, verdict
 from .backup import BackupFiles, mounts_files
 from .backup_status import backup_check, held_backup_change
 from .combinations import backup_export_warnings, migration_warnings
@@ -60,7 +60,7 @@ REASONS: Final = {
         "WaitingForServiceUserCredentials", "WaitingForDelegationCA", "ConfigError", *TRIAL_REASONS,
         *_REFUSED, *features.STORE_REASONS, UNAVAILABLE,
     ),
-    "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired", *_REFUSED),
+    "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired", CHANGE_HELD_BACK, *_REFUSED),
     "DatabaseReady": (
         "DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", EXISTING_DATABASE, *_PHASES, *_RELEASE_FAULTS,
         *_REFUSED, *features.DATABASE_REASONS, *TRIAL_REASONS, trial.TESTING,
@@ -79,12 +79,12 @@ REASONS: Final = {
         "ServiceRemoveInProgress", "ServiceRemoveJobFailed", "WriteRefused",
     ),
     "BackupReady": (
-        "BackupReady", "BackupNotRequired", "WaitingForBackup", "ConfigError", *HOLD_REASONS,
+        "BackupReady", "BackupNotRequired", "WaitingForBackup", "ConfigError", CHANGE_HELD_BACK, *HOLD_REASONS,
         *(reason for reason in DIAGNOSES if reason != "ServiceStarting"), *_REFUSED,
     ),
     "DBPurgeReady": ("DBPurgeScheduled", "DBPurgeSuspended", "DBPurgeJobFailed", *_REFUSED),
     **OPTIONAL,
-    EXTRA_CONFIG: ("NoOwnedKeysOverridden", "OwnedKeysOverridden", policy.INVALID_RULE),
+    EXTRA_CONFIG: ("NoOwnedKeysOverridden", "OwnedKeysOverridden", policy.INVALID_RULE, policy_defaults.OLD_POLICY),
     "Ready": ("AllReady", "NotAllReady"),
 }  # fmt: skip
 """All reasons by condition type, for the generated reference."""
@@ -92,7 +92,7 @@ REQUIRED: Final = tuple(type_ for type_ in REASONS if type_ not in (*OPTIONAL, E
 """The conditions that Ready aggregates, causes first."""
 _WARNED: Final = (
     "ConfigError", "DBSyncFailed", "ExpandFailed", "MigrateFailed", "BootstrapFailed", "DBPurgeJobFailed",
-    CHANGE_HELD_BACK, *HELD_BACK, EXISTING_DATABASE, *_RELEASE_FAULTS, *_REFUSED,
+    CHANGE_HELD_BACK, *HELD_BACK, EXISTING_DATABASE, *_RELEASE_FAULTS, *_REFUSED, policy_defaults.OLD_POLICY,
 )  # fmt: skip
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
@@ -148,6 +148,8 @@ def _extra_config(state: CinderState) -> Condition:
     rules = policy.rendered_rules(state.rendered.config.data) if isinstance(state.rendered, SharedObjects) else {}
     if why := policy.unparseable_message(rules):
         return false(EXTRA_CONFIG, policy.INVALID_RULE, why)
+    if isinstance(state.rendered, SharedObjects) and state.rendered.keeps_old_policy:
+        return false(EXTRA_CONFIG, policy_defaults.OLD_POLICY, policy_defaults.ADVICE)
     if found := overridden(state.cinder):
         return false(EXTRA_CONFIG, "OwnedKeysOverridden", f"extraConfig overrides {', '.join(found)}")
     return true(EXTRA_CONFIG, "NoOwnedKeysOverridden")

@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.empty_check import Removal
 from moorage.cinder.workload.names import BACKUP, SCHEDULER
 from moorage.cinder.workload.storage_check import StorageChange
 from moorage.core.conditions import Condition
@@ -69,6 +70,7 @@ class CinderState:
         candidate: the declared image, until it has passed its trial. Its fallback, if any, stands in for `declared`.
         access: the keys and exports of all backends, if migration is on.
         backup_change: the backup target's new settings or key, while they need a test before the service gets them.
+        backup_removal: the removal of the backup target, unless it is forced. `backup` then has the running files.
         held_backup: the files of the backup service until then.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         live: objects that have a child's name, owned or not, by (kind, name).
@@ -95,6 +97,7 @@ class CinderState:
     backup_target: BackupTarget | None = None
     backup: BackupFiles | SecretFault | Stalled | None = None
     backup_change: StorageChange | None = None
+    backup_removal: Removal | None = None
     held_backup: BackupFiles | None = None
     backup_pod: PodReport = field(default_factory=PodReport)
     host_mounts: Mapping[str, str] | None = None

@@ -61,6 +61,7 @@ MAX_VOLUME_SERVICES: Final = 1000
 DEFAULT_MOVE_WAIT_SECONDS: Final = 3600
 
 Phase = Literal["Pending", "Projected", "Skipped", "Detaching", "RemovingService"]
+DETACHING_PHASES: Final = ("Detaching", "RemovingService")
 QueueType = Literal["Quorum", "Classic"]
 BROKER_HOST: Final = r"^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?$"
 BrokerHost = Annotated[str, field(doc="A broker's address.", max_length=259, pattern=BROKER_HOST)]

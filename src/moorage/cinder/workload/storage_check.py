@@ -1,6 +1,7 @@
 """Test changed storage settings or a changed Ceph key in a Job, so that ones that fail do not replace ones that work.
 
 The Job runs where the service does, because the operator may have no route to the storage. It tries both versions.
+If the new one leads to other storage, the Job also fails while that would strand volumes or backups.
 """
 
 from __future__ import annotations
@@ -11,16 +12,18 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
+from moorage.cinder.scripts.monitors.stored_data import BACKUPS
 from moorage.cinder.types.backend import Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import PROFILE, Cinder
 from moorage.core.digest import json_digest
-from moorage.core.edits import HeldChange
+from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
 from moorage.core.gate import Decision, decide
 from moorage.core.health import Result
 from moorage.core.meta import JsonObject
 from moorage.openstack.pods import manage_template, secret_volume
 from moorage.openstack.trial.job import on_service_nodes, trial_job
+from moorage.openstack.trial.results import Outcome
 from moorage.openstack.trial.run import Run
 from moorage.openstack.types import Deployment
 from moorage.runtime.children import Create, Remove
@@ -39,8 +42,14 @@ CHECKING_STORAGE: Final = "CheckingStorage"
 STORAGE_HELD_BACK: Final = "StorageHeldBack"
 HELD_BACK: Final = (KEY_HELD_BACK, STORAGE_HELD_BACK)
 HOLD_REASONS: Final = (CHECKING_KEY, CHECKING_STORAGE, *HELD_BACK)
+STRANDS_DATA: Final = "StrandsData"
 _DIRECTORY: Final = "/etc/ceph-keys"
 _TESTED_FIELDS: Final = ("monitors", "user", "pool", "server", "path", "mountOptions")
+_LOCATION_FIELDS: Final = ("monitors", "pool", "server", "path")
+_MOVE_FIRST: Final = (
+    "Revert the edit. To change the storage, attach the new one as another backend and move the volumes, or delete them"
+)
+_DELETE_FIRST: Final = "Revert the edit, or first delete the backups"
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +68,7 @@ class StorageChange:
 
     Args:
         path: the field with the storage's settings.
+        owner: the backend's host, or BACKUPS.
         revision: the value of the annotation that skips the test.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         refusal: why the API server refused the Job.
@@ -67,6 +77,7 @@ class StorageChange:
     """
 
     path: str
+    owner: str
     new: Access
     running: Access
     has_new_key: bool
@@ -87,21 +98,26 @@ class StorageChange:
         return json_digest([[new.get(name) for name in _TESTED_FIELDS], self.key_version])[:16]
 
     @property
-    def rejection(self) -> str:
-        """The stored message of this change's hold, if it has failed a test before."""
+    def rejection(self) -> HeldChange | None:
+        """The stored hold of this change, if it has failed a test before."""
         stored = stored_rejection(self.status, self.revision, self.settings)
-        return stored.message if stored and stored.cause in HELD_BACK else ""
+        return stored if stored and stored.cause in (*HELD_BACK, STRANDS_DATA) else None
 
     @property
     def fields(self) -> tuple[str, ...]:
         """The paths of the fields that differ. Without any, there is nothing to test."""
         new = self.new.storage.model_dump(by_alias=True)
         running = self.running.storage.model_dump(by_alias=True)
-        changed = [name for name in _TESTED_FIELDS if new.get(name) != running.get(name)]
+        changed: list[str] = [name for name in _TESTED_FIELDS if name in new and new[name] != running.get(name)]
         if self.has_new_key:
             changed.append("keySecretRef")
 
         return tuple(f"{self.path}.{name}" for name in changed)
+
+    @property
+    def location_fields(self) -> tuple[str, ...]:
+        """Those of the fields that may lead to other storage."""
+        return tuple(path for path in self.fields if path.rpartition(".")[2] in _LOCATION_FIELDS)
 
     @property
     def in_effect(self) -> dict[str, str]:
@@ -110,7 +126,7 @@ class StorageChange:
         if "monitors" in running:
             running["monitors"] = ", ".join(running["monitors"])
 
-        paths = {f"{self.path}.{name}": name for name in _TESTED_FIELDS}
+        paths = {f"{self.path}.{name}": name for name in _TESTED_FIELDS if name in running}
         return {path: running[paths[path]] for path in self.fields if path in paths}
 
     def needs_test(self, report: PodReport) -> bool:
@@ -120,6 +136,8 @@ class StorageChange:
         """
         if not self.fields:
             return False
+        if self.location_fields:  # a service that is down can have data too
+            return True
 
         # Whether the server accepts or refuses a new key, it replaces a refused one.
         is_key_refused = report.diagnosis is not None and report.diagnosis.reason == "CephAuthenticationFailed"
@@ -178,11 +196,17 @@ def check_job(
 
     instance = on_service_nodes(pods.instance_of(cinder, baseline))
     template = manage_template(instance, pods.with_defaults(settings), [*pods.volumes(baseline), *keys], ())
-    del template["spec"]["initContainers"]  # the database is not needed
+    del template["spec"]["initContainers"]  # most changes do not need the database
 
-    arguments = (json.dumps(_argument(role, item.storage, change.host_mounts)) for role, item in versions.items())
-    command = pods.script("check_storage.py", change.path, *arguments)
-    template["spec"]["containers"][0] |= {"name": KEY_CHECK, "command": command, "env": []}
+    new, running = (_argument(role, item.storage, change.host_mounts) for role, item in versions.items())
+    [container] = template["spec"]["containers"]
+    if change.location_fields:
+        running["owner"] = change.owner
+    else:
+        container["env"] = []
+
+    command = pods.script("check_storage.py", change.path, json.dumps(new), json.dumps(running))
+    container |= {"name": KEY_CHECK, "command": command}
     template["metadata"]["labels"] = {**template["metadata"]["labels"], **labels}
 
     shares = {item.storage.share for item in versions.values() if isinstance(item.storage, Nfs)}
@@ -216,14 +240,22 @@ def hold(change: StorageChange, desired: JsonObject, run: Run) -> Hold | None:
         return None
 
     subject = f"the change of {', '.join(change.fields)}"
-    message = change.rejection
+    held = change.rejection
     if cause := change.refusal or step.cause:
-        message = f"the service keeps its settings instead of {subject}: {cause}. The test is repeated every minute"
+        held = _rejection(change, f"the service keeps its settings instead of {subject}: {cause}", run)
 
-    if not message:
+    if held is None:
         reason = CHECKING_KEY if change.has_new_key else CHECKING_STORAGE
         return Hold(reason, f'Job "{desired["metadata"]["name"]}" is testing {subject}', step.writes)
 
-    reason = KEY_HELD_BACK if change.has_new_key else STORAGE_HELD_BACK
-    held = HeldChange(reason, change.revision, message, change.fields, change.in_effect, change.settings)
-    return Hold(reason, message, step.writes, held)
+    reason = CHANGE_HELD_BACK if held.cause == STRANDS_DATA else held.cause
+    return Hold(reason, held.message, step.writes, held._replace(fields=change.fields, in_effect=change.in_effect))
+
+
+def _rejection(change: StorageChange, message: str, run: Run) -> HeldChange:
+    cause = KEY_HELD_BACK if change.has_new_key else STORAGE_HELD_BACK
+    if run.outcome is Outcome.STRANDS_DATA:
+        cause = STRANDS_DATA
+        message += f". {_DELETE_FIRST if change.owner == BACKUPS else _MOVE_FIRST}"
+
+    return HeldChange(cause, change.revision, f"{message}. The test is repeated every minute", rejects=change.settings)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 
 from moorage.core.conditions import find
-from moorage.core.edits import FORCE_ROLLOUT, HeldChange
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret import SecretText
-from moorage.openstack.adoption.decide import REASON, DatabaseCheck
+from moorage.openstack.adoption.decide import DatabaseCheck
 from moorage.openstack.adoption.job import CONSENT, SUFFIX, check_job
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.pods import Volume, secret_volume
@@ -59,14 +59,6 @@ def move_step(state: KeystoneState) -> Plan | Waiting | Stalled | None:
     check = replace(database_check(state), instance=trial.instance, connection=url_of(trial.declared).reveal())
     step = check.until_passed(_job(state, trial.instance), state.now)
     return Plan("Database", step) if isinstance(step, tuple) else step
-
-
-def objection(state: KeystoneState, message: str) -> HeldChange:
-    """Describe the missing consent. Like its message, the revision stands while the Job is retried."""
-    held = state.keystone.status.held_change
-    stored = next((item.revision for item in held.each if item.cause == REASON), None) if held else None
-    revision = state.database_findings.revision if state.database_findings else stored
-    return HeldChange(REASON, revision or "", message, ("spec.database",))
 
 
 def _job(state: KeystoneState, instance: ServiceInstance) -> JsonObject:

@@ -9,8 +9,9 @@ from typing import Final
 
 from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
 from moorage.core.meta import JsonObject
-from moorage.keystone.types.service import PROFILE, Keystone
+from moorage.keystone.types.service import KIND, PROFILE, Keystone
 from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters, is_mysql
+from moorage.openstack.lost_lines import Kept, Lines, lost_lines
 from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
 from moorage.openstack.options import Sections, allowed, ignored_options, unreadable_message
 from moorage.openstack.oslo import (
@@ -25,6 +26,7 @@ from moorage.openstack.oslo import (
     needs_logging_file,
     policy_file,
     policy_rules,
+    shadowing_files,
 )
 from moorage.openstack.types import Logging, Middleware
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
@@ -86,8 +88,17 @@ def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
     if facts.federation is not None:
         files[CALLBACK_FILE] = CALLBACK_PAGE
     if rules:
-        files[POLICY_FILE] = policy_file(rules)
+        files |= {POLICY_FILE: policy_file(rules), **shadowing_files(spec.policy_overrides, facts.policy)}
     return {name: text.encode() for name, text in files.items()}
+
+
+def kept_lines(keystone: Keystone, facts: ConfigInputs, running_files: Mapping[str, str]) -> Kept:
+    """Find the running lines that the spec has lost. Raises ConfigFault if its policy cannot be read."""
+    declared = Lines.declared(
+        declared_options(keystone), keystone.spec.policy_overrides, _policy_rules(keystone, facts)
+    )
+    lost = lost_lines(KIND.kind, Lines.mounted(running_files, "keystone.conf"), declared)
+    return lost.unless_forced(keystone.metadata.annotations)
 
 
 def reads_domain_files(config: str) -> bool:

@@ -9,10 +9,11 @@ from moorage.core.edits import HeldChange, combined
 from moorage.core.health import PROBE_PENDING
 from moorage.core.secret_data import SecretFault
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
+from moorage.openstack.adoption.decide import objection
 from moorage.openstack.kinds import DEPLOYMENT
 
-from . import adoption, connections, invariants
-from .decide import endpoint_fault
+from . import connections, invariants
+from .decide import endpoint_fault, held_network
 from .keys import lost
 from .state import KeystoneState
 from .upgrade import progress as upgrade
@@ -35,6 +36,8 @@ def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[Held
     if why := endpoint_fault(state):
         yield HeldChange("PublicEndpointUnsupported", "", why, ("spec.bootstrap.publicEndpoint",))
 
+    if held := held_network(state):
+        yield held
     if held := connections.held_change(state):
         yield held
 
@@ -42,7 +45,7 @@ def _holds(state: KeystoneState, reported: Sequence[Condition]) -> Iterator[Held
 
     database = find(reported, "DatabaseReady")
     if database is not None and database.reason == EXISTING_DATABASE:
-        yield adoption.objection(state, database.message)
+        yield objection(state.database_findings, state.keystone.status.held_change, database.message)
 
     if fault := upgrade.fault(state):
         reason, message = fault

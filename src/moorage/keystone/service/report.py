@@ -55,7 +55,7 @@ REASONS: Final = {
         "GeneratingKeys", *(f"CredentialKeys{word}" for word in _KEYS), "MigratingCredentials",
         "CredentialMigrationFailed", CREDENTIAL_KEYS_LOST,
     ),
-    "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired"),
+    "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired", CHANGE_HELD_BACK),
     "DatabaseReady": (
         "DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", EXISTING_DATABASE, *upgrade.REASONS,
         *features.DATABASE_REASONS, *TRIAL_REASONS,

@@ -11,6 +11,7 @@ from datetime import datetime
 from typing import Final
 
 from moorage.core.conditions import Condition
+from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject, ResourceType, annotations_of, controlled_by, is_terminating
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret_data import secret_bytes
@@ -20,6 +21,7 @@ from moorage.openstack.kinds import JOB, SECRET
 from moorage.openstack.profile import ServiceInstance
 from moorage.runtime.children import ChildAction, Create, Ensure, Remove
 from moorage.runtime.drift import APPLIED
+from moorage.schema.status import HeldChangeStatus
 
 from .job import SUFFIX, Findings
 
@@ -102,6 +104,13 @@ class DatabaseCheck:
     def _owned(self, kind: ResourceType, suffix: str) -> JsonObject | None:
         live = self.live.get((kind.kind, f"{self.instance.name}-{suffix}"))
         return live if live is not None and controlled_by(live, self.instance.owner.uid) else None
+
+
+def objection(findings: Findings | None, held: HeldChangeStatus | None, message: str) -> HeldChange:
+    """Describe the missing consent. Like its message, the revision stands while the Job is retried."""
+    stored = next((item.revision for item in held.each if item.cause == REASON), None) if held else None
+    revision = findings.revision if findings else stored
+    return HeldChange(REASON, revision or "", message, ("spec.database",))
 
 
 def _url_of(secret: JsonObject) -> str:

@@ -31,7 +31,7 @@ Settings = dict[str, Any]
 
 
 class Forceable(str):
-    """A change that `force-rollout` accepts too. It loses no data, and must not delay the move to a standby server."""
+    """A change that `force-rollout` accepts too. It destroys no data, and may be the price of moving to a standby server."""
 
 
 def rows(connection: Any, query: str, **parameters: str) -> list[Any]:
@@ -54,6 +54,8 @@ def changes(connection: Any, settings: Settings) -> Iterator[str]:
     yield from schema_changes(connection, settings["migrations"])
     if host := settings.get("volumeHost"):
         yield from stranded_volumes(connection, host)
+    if served := settings.get("served"):
+        yield from outdated_records(connection.engine, Path(served))
     if identity := settings.get("identity"):
         yield from endpoint_changes(connection, identity)
         yield from administrator_changes(connection, identity)
@@ -85,6 +87,40 @@ def stranded_volumes(connection: Any, own: str) -> Iterator[str]:
             f"no backend would serve the volumes of {listed}; after you consent, attach their storage and run"
             " `moorage cinder move-volumes`"
         )
+
+
+def outdated_records(declared: Any, served: Path) -> Iterator[str]:
+    """Compare Cinder's records with those in use. A server that is down cannot be compared, and the move may repair it.
+
+    The declared database is read last, so another address of the same server is never behind.
+    """
+    if not (served / "connection").exists():
+        return
+
+    url = sqlalchemy.engine.make_url((served / "connection").read_text())
+    files = {name: str(served / Path(path).name) for name, path in url.query.items() if path.startswith("/")}
+    timeouts = {"connect_timeout": 5, "read_timeout": 60}
+    try:
+        in_use = last_changes(
+            sqlalchemy.create_engine(url.update_query_dict(files), connect_args=timeouts), "deleted = 0"
+        )
+    except sqlalchemy.exc.DBAPIError:
+        return
+
+    copied = last_changes(declared, "TRUE")
+    if any(id not in copied or copied[id] < changed for id, changed in in_use.items()):
+        yield Forceable(
+            "Cinder would lose track of volumes, snapshots or backups that are missing or outdated in this database"
+            " (copy the current data, or correct spec.database)"
+        )
+
+
+def last_changes(engine: Any, condition: str) -> dict[str, Any]:
+    """Return when each volume, snapshot and backup was last changed, by its ID."""
+    changed = "COALESCE(deleted_at, updated_at, created_at, '1970-01-01')"
+    selects = (f"SELECT id, {changed} FROM {table} WHERE {condition}" for table in ("volumes", "snapshots", "backups"))  # noqa: S608
+    with engine.connect() as connection:
+        return dict(rows(connection, " UNION ALL ".join(selects)))
 
 
 def endpoint_changes(connection: Any, identity: Settings) -> Iterator[str]:

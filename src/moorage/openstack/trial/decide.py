@@ -64,6 +64,7 @@ class Omission(NamedTuple):
     running: str
     default: str
     is_weaker: bool
+    can_be_stated: bool = True
 
 
 def served_suffix(name: str) -> str:
@@ -199,8 +200,11 @@ class Trial:
     def _lost_line(self, omission: Omission, revision: str) -> HeldChange:
         message = (
             f"{self._keeps}, because omitted lines would weaken the connection from {omission.running} to"
-            f" {omission.default}. Restore them. If you want that, write {omission.field}: {omission.default}"
+            f" {omission.default}. Restore them"
         )
+        if omission.can_be_stated:
+            message += f". If you want that, write {omission.field}: {omission.default}"
+
         return HeldChange("UnsafeEdit", revision, message, (omission.field,))
 
     def _stage(self, files: Mapping[str, bytes]) -> Ensure:

@@ -22,10 +22,12 @@ class Outcome(IntEnum):
     CREDENTIAL_REFUSED = 3
     INCOMPLETE = 4
     """The server can be used, but something that was sought is missing."""
+    STRANDS_DATA = 5
+    """The settings would leave data behind, or may. The served ones are then reported as passed, so that they stay."""
 
     @property
     def result(self) -> Result:
-        return Result.FAILED if self in (Outcome.CREDENTIAL_REFUSED, Outcome.INCOMPLETE) else Result[self.name]
+        return Result.__members__.get(self.name, Result.FAILED)
 
 
 class Results(NamedTuple):

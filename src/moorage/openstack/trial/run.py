@@ -46,10 +46,15 @@ class Run:
     failure: str | None = None
     results: Mapping[str, Results] = field(default_factory=dict)
 
+    @property
+    def outcome(self) -> Outcome | None:
+        """The result for the declared settings, if the Job has failed with one."""
+        results = self.results.get(self.job["metadata"]["uid"]) if self.job else None
+        return results.declared if results else None
+
     def refused_at(self) -> datetime | None:
         """Return when the Job failed, if the server refused the declared credential."""
-        results = self.results.get(self.job["metadata"]["uid"]) if self.job else None
-        if self.job is None or results is None or results.declared is not Outcome.CREDENTIAL_REFUSED:
+        if self.job is None or self.outcome is not Outcome.CREDENTIAL_REFUSED:
             return None
         return jobs.failed_since(self.job)
 

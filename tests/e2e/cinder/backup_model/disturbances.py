@@ -42,11 +42,17 @@ def _switch_target(model, target):
         if target.startswith("nfs-"):
             spec = {"nfs": {"path": f"/{target.removeprefix('nfs-')}"}}
             await api.client.patch(KIND.resource, api.key("vault"), {"spec": spec})
+            if (await api.until(KIND.resource, "vault", _has_decided))["status"].get("heldChange"):
+                await api.force(KIND.resource, "vault", "StrandsData")
         else:
             await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"ceph": {"pool": target}}}})
 
     _edit_and_wait(model, edit, [BACKUP])
     model.target = target
+
+
+def _has_decided(target):
+    return holds("Ready")(target) or (holds("Ready", "False")(target) and "heldChange" in target["status"])
 
 
 def change_key(model):

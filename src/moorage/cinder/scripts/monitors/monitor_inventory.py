@@ -38,7 +38,7 @@ _TYPES = """
 """
 _JUDGED_SPECS = ("volume_backend_name", "capabilities:volume_backend_name", "RESKEY:availability_zones")
 """Only the scheduler knows the other capabilities. Specs for drivers can also hold passwords."""
-_ON_HOST = "(host = %(host)s OR host LIKE CONCAT(%(host)s, '#%%'))"
+ON_HOST = "(host = %(host)s OR host LIKE CONCAT(%(host)s, '#%%'))"
 _UNPLACED = "host IS NULL AND status <> 'error'"
 """A refused volume is left out, because it holds no data and its owner was told."""
 
@@ -63,8 +63,8 @@ def of_backend(host: str, down_after: int, started: datetime) -> Facts:
         own = [service for service in read_services(cursor, down_after) if service["host"] == host]
         return {
             "services": [{**_without_ids(service), "started_at": _text(started)} for service in own],
-            "usage": _usage(cursor, _ON_HOST, host),
-            "unsettled": _unsettled(cursor, _ON_HOST, host),
+            "usage": _usage(cursor, ON_HOST, host),
+            "unsettled": _unsettled(cursor, ON_HOST, host),
         }
 
 

@@ -115,7 +115,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-a00d5a59
+          name: keystone-config-fc4ba2a2
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -334,7 +334,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-a00d5a59
+  name: keystone-config-fc4ba2a2
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -352,6 +352,7 @@ metadata:
 immutable: true
 data:
 - api-paste.ini
+- inline-rules.json
 - keystone.conf
 - logging.conf
 - policy.yaml
@@ -375,7 +376,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 3b75d597fd858095
+    moorage.internal/template-hash: 2028da8bdbdcf67c
 spec:
   backoffLimit: 4
   template:
@@ -398,7 +399,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-a00d5a59
+          name: keystone-config-fc4ba2a2
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -505,7 +506,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: 178c3c534d83d81e
+    moorage.internal/template-hash: 910bdc1989e6f531
 spec:
   backoffLimit: 4
   template:
@@ -528,7 +529,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-a00d5a59
+          name: keystone-config-fc4ba2a2
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -672,7 +673,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-a00d5a59
+              name: keystone-config-fc4ba2a2
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -1,0 +1,147 @@
+"""Keep the policy rules, options and NetworkPolicy that an edit has lost, because the defaults may admit more.
+
+Only those lines are kept, so the rest of the edit is rolled out, including any removal of access.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Final
+
+from moorage.core.digest import json_digest
+from moorage.core.edits import Edit, HeldChange, is_forced, revision_of
+from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject
+from moorage.core.spelling import did_you_mean
+from moorage.render.ini import read_ini
+from moorage.schema.model import Resource
+
+from . import policy
+from .options import Sections, normalized
+from .oslo import POLICY_FILE, SHADOWING_FILE
+from .restrictions import restriction_of
+from .types import NetworkPolicy, PolicyOverrides
+
+_MAX_LISTED: Final = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Lines:
+    """The options and policy rules of one version of a service.
+
+    Args:
+        inline: the names of the rules that take precedence over those of a ConfigMap.
+    """
+
+    options: Sections = field(default_factory=dict, repr=False)
+    rules: Mapping[str, str] = field(default_factory=dict)
+    inline: frozenset[str] = frozenset()
+
+    @classmethod
+    def mounted(cls, files: Mapping[str, str], config_file: str) -> Lines:
+        rules = policy.rendered_rules({POLICY_FILE: files.get(POLICY_FILE, "").encode()})
+        return cls(read_ini(files.get(config_file, "")), rules, frozenset(json.loads(files.get(SHADOWING_FILE, "[]"))))
+
+    @classmethod
+    def declared(
+        cls, options: Sections, overrides: PolicyOverrides | None, rules: Mapping[str, str] | None = None
+    ) -> Lines:
+        """`rules` includes those of the ConfigMap, if it has been read."""
+        inline = (overrides.rules_ if overrides else None) or {}
+        return cls(options, inline if rules is None else rules, frozenset(inline))
+
+
+@dataclass(frozen=True, slots=True)
+class Kept:
+    """The running lines that stay in effect, and the edits that would change them."""
+
+    options: Sections = field(default_factory=dict, repr=False)
+    rules: Mapping[str, str] = field(default_factory=dict)
+    edits: tuple[Edit, ...] = ()
+
+    def __add__(self, other: Kept) -> Kept:
+        return Kept(other.with_options(self.options), {**self.rules, **other.rules}, self.edits + other.edits)
+
+    def unless_forced(self, annotations: Mapping[str, str]) -> Kept:
+        return Kept() if is_forced(annotations, revision_of(self.edits)) else self
+
+    def with_options(self, declared: Sections | None) -> dict[str, dict[str, str]]:
+        merged = normalized(declared or {})
+        return merged | {name: {**merged.get(name, {}), **options} for name, options in self.options.items()}
+
+    def spec_fields(self, config: Sections | None, overrides: PolicyOverrides | None) -> dict[str, object]:
+        """Return the fields of a spec that differ once it has the kept lines."""
+        fields: dict[str, object] = {"extra_config": self.with_options(config)} if self.options else {}
+        if self.rules:
+            overrides = overrides or PolicyOverrides()
+            rules = {**(overrides.rules_ or {}), **self.rules}
+            fields["policy_overrides"] = overrides.model_copy(update={"rules_": rules})
+        return fields
+
+    def held(self, service: str) -> HeldChange | None:
+        if not self.edits:
+            return None
+
+        listed = join_limited(self.edits, _MAX_LISTED, ". ", before_rest=". ")
+        message = f"{service} keeps the previous values of these settings. {listed}"
+        return HeldChange("UnsafeEdit", revision_of(self.edits), message, tuple(edit.path for edit in self.edits))
+
+
+def lost_lines(kind: str, running: Lines, declared: Lines) -> Kept:
+    """Find the lines that `declared` omits. A value that it states is never lost, even if it admits more."""
+    return sum((*_lost_options(running.options, declared.options), *_lost_rules(kind, running, declared)), Kept())
+
+
+def lost_network_policy(
+    service: Resource, declared: NetworkPolicy | None, live: JsonObject | None
+) -> HeldChange | None:
+    """Hold the removal of a service's own NetworkPolicy, after which every pod could connect to it."""
+    if declared is not None or live is None:
+        return None
+
+    revision = f"network-{json_digest([live['metadata']['uid']])[:8]}"
+    if is_forced(service.metadata.annotations, revision):
+        return None
+
+    message = "the NetworkPolicy stays as it is, because the edit omits spec.networkPolicy. Restore those lines"
+    return HeldChange("UnsafeEdit", revision, message, ("spec.networkPolicy",))
+
+
+def _lost_options(running: Sections, declared: Sections) -> Iterator[Kept]:
+    stated = normalized(declared)
+
+    for section, options in normalized(running).items():
+        for key, value in sorted(options.items()):
+            restriction = None if key in stated.get(section, ()) else restriction_of(section, key, value)
+            if restriction is None:
+                continue
+
+            effect = "the default may lift a restriction or hide data. Restore the line"
+            if restriction.default is not None:
+                effect += f', or write {key}: "{restriction.default}"'
+            yield Kept({section: {key: value}}, edits=(Edit(f"spec.extraConfig[{section}][{key}]", value, "", effect),))
+
+
+def _lost_rules(kind: str, running: Lines, declared: Lines) -> Iterator[Kept]:
+    added = declared.rules.keys() - running.rules.keys()
+
+    for name, rule in sorted(running.rules.items()):
+        if name in declared.rules:
+            is_uncovered = name in running.inline - declared.inline and declared.rules[name] != rule
+            if not is_uncovered:
+                continue
+        elif not _has_effect(kind, name, declared.rules, added):
+            continue
+
+        if not policy.allows_everyone(rule):
+            effect = "the rule that applies instead may allow more. Restore the line, or write the rule that you want"
+            yield Kept(rules={name: rule}, edits=(Edit(f"spec.policyOverrides.rules[{name}]", rule, "", effect),))
+
+
+def _has_effect(kind: str, name: str, remaining: Mapping[str, str], added: set[str]) -> bool:
+    """Whether the service may read a removed rule. It reads neither an unused helper nor a name that was misspelt."""
+    if name in policy.known_names(kind) or name in policy.referenced_names(remaining):
+        return True
+    return ":" in name and not did_you_mean(name, added)
