@@ -530,6 +530,24 @@ spec:
                 - host
                 - phase
                 - ready
+              lastStorage:
+                type: object
+                description: The storage that the service used last. An edit is compared with it while the service is stopped.
+                properties:
+                  pool:
+                    type: string
+                    description: Name of the pool.
+                  monitors:
+                    type: array
+                    items:
+                      type: string
+                    description: Addresses of the pool's monitors.
+                  server:
+                    type: string
+                    description: The export's server.
+                  path:
+                    type: string
+                    description: The export's path.
               waitingForMovesSince:
                 type: string
                 description: When a restart of the service began to wait for running moves.

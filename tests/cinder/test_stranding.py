@@ -13,7 +13,7 @@ from moorage.core.edits import FORCE_ROLLOUT, held_change_of
 from moorage.core.errors import RefusedError
 from moorage.core.meta import Key, is_terminating
 from moorage.kube.resources import NAMESPACES
-from moorage.openstack.kinds import DEPLOYMENT, JOB, NETWORK_POLICY
+from moorage.openstack.kinds import DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 from moorage.openstack.trial.results import Outcome, Results
 
 pytestmark = pytest.mark.slow
@@ -108,6 +108,23 @@ async def test_service_that_never_started_keeps_its_storage_too(harness, monkeyp
     await find_data(harness, f"{VOLUME}-key-check")
 
     assert (await held(harness, BACKEND, "rbd-a")).cause == "StrandsData"
+
+
+@pytest.mark.parametrize(("kind", "name"), [(SECRET, "ceph-client-cinder"), (DEPLOYMENT, VOLUME)], ids=["key", "pods"])
+async def test_stopped_service_does_not_start_on_other_storage(harness, kind, name):
+    await harness.client.delete(kind, harness.key(name))
+    if kind is SECRET:
+        await harness.drive()
+
+    await harness.edit(BACKEND, "rbd-a", rbd={"pool": "other"})
+    await harness.store_key()
+    await find_data(harness, f"{VOLUME}-key-check")
+    assert (await held(harness, BACKEND, "rbd-a")).cause == "StrandsData"
+    assert await harness.names(DEPLOYMENT, VOLUME) == []
+
+    await harness.edit(BACKEND, "rbd-a", rbd={"pool": "volumes"})
+    await harness.drive()
+    assert (await harness.condition(BACKEND, "rbd-a", "ServiceUp"))[0] == "True"
 
 
 async def ceph_networks(harness):

@@ -18,7 +18,9 @@ ProbeTimeout: A health check timed out. Check the server, and the operator's rou
 RemoteChildrenAbandoned: The target cluster stayed unavailable during a deletion. Its objects [remain there](../guides/target-clusters.md#delete-a-service), and may hold the only copy of its keys.
 
 # Causes of held changes
-UnsafeEdit: The edit would give users or groups new IDs. [Revert or force it](held-changes.md#new-ids).
+UnsafeEdit: The edit would give users or groups [new IDs](held-changes.md#new-ids), or has [lost a line](held-changes.md#lost-lines). Revert or force it.
+StrandsData: The edit would leave volumes or backups on their previous storage. [Revert or force it](held-changes.md#cinders-storage).
+NotEmpty: A removed backend or backup target keeps running, because it has volumes or backups. [Empty it, or force the removal](held-changes.md#cinders-storage).
 UnreadableOption: The service could not read [an option's value](extra-options.md#types). Correct it.
 UnusableSettings: Moorage [cannot build a configuration](held-changes.md#settings-that-cannot-be-rendered) from the settings. Follow the message.
 DirectoryRejects: New LDAP settings [failed their test](held-changes.md#ldap). Correct the fields that the message names.

@@ -142,19 +142,24 @@ def _storage_change(ctx: ReconcileContext, state: BackendState, host: str) -> St
     backend = state.backend
     files = state.files
     mounted = state.mounted_secret
-    if not isinstance(files, Bundle) or mounted is None or mounted == files.name:
+    if not isinstance(files, Bundle) or mounted == files.name:
         return None
 
-    running = state.mounted_files
-    if not running:
+    if running := state.mounted_files:
+        previous = Access(storage_of(running_backend(state)), mounted or "")
+    elif last := backend.status.last_storage:
+        location = {name: value for name, value in last if value is not None}
+        previous = Access(storage_of(backend).model_copy(update=location), "")
+    else:
         return None
 
+    keyring = files.data.get("keyring", b"")
     change = StorageChange(
         path="spec.rbd" if backend.spec.rbd else "spec.nfs",
         owner=host,
         new=Access(storage_of(backend), files.name),
-        running=Access(storage_of(running_backend(state)), mounted),
-        has_new_key=not ceph.is_same_key(files.data.get("keyring", b""), running.get("keyring", b"")),
+        running=previous,
+        has_new_key=bool(running and not ceph.is_same_key(keyring, running.get("keyring", b""))),
         revision=storage_check.revision_of(backend, _key_version(ctx, backend)),
         now=ctx.now(),
         host_mounts=state.host_mounts,

@@ -15,7 +15,7 @@ from moorage.cinder.workload.availability import service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.exports import one_machine_advice, one_machine_write_advice
 from moorage.cinder.workload.findings import summarize
-from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, Hold
+from moorage.cinder.workload.storage_check import HELD_BACK, HOLD_REASONS, LOCATION_FIELDS, Hold
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, combined
 from moorage.core.health import Check
@@ -30,6 +30,7 @@ from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
 from .holds import WAITING_FOR_MOVES, deletion_hold, move_hold, option_hold, running_backend, storage_hold
+from .manifests import storage_of
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
 
@@ -74,12 +75,23 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         status={
             "volumeService": status,
             "findings": summarize(state.findings),
+            **_last_storage(state),
             "waitingForMovesSince": state.move_wait and format_timestamp(state.move_wait.since),
         },
         events=events,
         checks=_checks(state, phase, service, cause.message),
         held=combined(hold.change for hold in (deletion, *holds) if hold),
     )
+
+
+def _last_storage(state: BackendState) -> JsonObject:
+    """Record where the service's volumes are, because its files are deleted when its key is withdrawn."""
+    has_declared_files = isinstance(state.files, Bundle) and state.files.name == state.mounted_secret
+    if not (state.mounted_files or has_declared_files):
+        return {}
+
+    storage = storage_of(running_backend(state)).to_wire()
+    return {"lastStorage": {name: storage[name] for name in LOCATION_FIELDS if name in storage}}
 
 
 def _not_deleted(hold: Hold) -> Condition:

@@ -24,9 +24,10 @@ def desired_deployment(state: BackendState) -> JsonObject | None:
     if state.cinder is None or state.baseline is None:
         return None
 
-    if storage_hold(state) and state.mounted_secret:
+    is_held = storage_hold(state) is not None
+    if is_held and state.mounted_files and state.mounted_secret:
         backend, secret = running_backend(state), state.mounted_secret
-    elif isinstance(state.files, Bundle):
+    elif isinstance(state.files, Bundle) and not is_held:
         backend, secret = state.backend, state.files.name
     else:
         return None

@@ -118,6 +118,15 @@ class CinderBackendSpec(Model):
     rules: ClassVar[tuple[Rule, ...]] = (MATCHING_BLOCK,)
 
 
+class StorageLocation(Model):
+    """A pool or an export."""
+
+    pool: str | None = field(None, doc="Name of the pool.")
+    monitors: tuple[str, ...] | None = field(None, doc="Addresses of the pool's monitors.")
+    server: str | None = field(None, doc="The export's server.")
+    path: str | None = field(None, doc="The export's path.")
+
+
 class CinderBackendStatus(Model):
     """Observed state of the backend."""
 
@@ -129,6 +138,9 @@ class CinderBackendStatus(Model):
     rejections: tuple[RejectionStatus, ...] | None = rejections_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     volume_service: VolumeServiceStatus | None = field(None, doc="The backend's cinder-volume service.")
+    last_storage: StorageLocation | None = field(
+        None, doc="The storage that the service used last. An edit is compared with it while the service is stopped."
+    )
     waiting_for_moves_since: str | None = field(
         None, doc="When a restart of the service began to wait for running moves.", format="date-time"
     )

@@ -45,7 +45,7 @@ HOLD_REASONS: Final = (CHECKING_KEY, CHECKING_STORAGE, *HELD_BACK)
 STRANDS_DATA: Final = "StrandsData"
 _DIRECTORY: Final = "/etc/ceph-keys"
 _TESTED_FIELDS: Final = ("monitors", "user", "pool", "server", "path", "mountOptions")
-_LOCATION_FIELDS: Final = ("monitors", "pool", "server", "path")
+LOCATION_FIELDS: Final = ("monitors", "pool", "server", "path")
 _MOVE_FIRST: Final = (
     "Revert the edit. To change the storage, attach the new one as another backend and move the volumes, or delete them"
 )
@@ -54,7 +54,10 @@ _DELETE_FIRST: Final = "Revert the edit, or first delete the backups"
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """A pool or an export, and the Secret with its files. `config` and `keyring` are data keys, for a pool."""
+    """A pool or an export, and the Secret with its files. `config` and `keyring` are data keys, for a pool.
+
+    A stopped service has no Secret.
+    """
 
     storage: CephPool | Nfs
     secret: str
@@ -117,7 +120,7 @@ class StorageChange:
     @property
     def location_fields(self) -> tuple[str, ...]:
         """Those of the fields that may lead to other storage."""
-        return tuple(path for path in self.fields if path.rpartition(".")[2] in _LOCATION_FIELDS)
+        return tuple(path for path in self.fields if path.rpartition(".")[2] in LOCATION_FIELDS)
 
     @property
     def in_effect(self) -> dict[str, str]:
@@ -191,14 +194,14 @@ def check_job(
     keys = [
         secret_volume(role, f"{_DIRECTORY}/{role}", item.secret, {"ceph.conf": item.config, "keyring": item.keyring})
         for role, item in versions.items()
-        if isinstance(item.storage, CephPool)
+        if isinstance(item.storage, CephPool) and item.secret
     ]
 
     instance = on_service_nodes(pods.instance_of(cinder, baseline))
     template = manage_template(instance, pods.with_defaults(settings), [*pods.volumes(baseline), *keys], ())
     del template["spec"]["initContainers"]  # most changes do not need the database
 
-    new, running = (_argument(role, item.storage, change.host_mounts) for role, item in versions.items())
+    new, running = (_argument(role, item, change.host_mounts) for role, item in versions.items())
     [container] = template["spec"]["containers"]
     if change.location_fields:
         running["owner"] = change.owner
@@ -223,9 +226,11 @@ def check_job(
     return manifest
 
 
-def _argument(role: str, storage: CephPool | Nfs, host_mounts: Mapping[str, str] | None) -> JsonObject:
+def _argument(role: str, access: Access, host_mounts: Mapping[str, str] | None) -> JsonObject:
+    storage = access.storage
     if isinstance(storage, CephPool):
-        return {"directory": f"{_DIRECTORY}/{role}", "user": storage.user, "pool": storage.pool}
+        pool = {"directory": f"{_DIRECTORY}/{role}", "user": storage.user, "pool": storage.pool}
+        return pool if access.secret else {"refusal": "the key of the stopped service is gone"}
 
     export = {"directory": exports.mount_point(storage.share), "share": storage.share}
     if host_mounts is None:

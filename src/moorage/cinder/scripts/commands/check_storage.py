@@ -7,7 +7,7 @@ NEW and RUNNING are JSON objects with one of these sets of keys:
     directory, user, pool             a Ceph pool; the directory has `ceph.conf` and `keyring`
     directory, share                  an NFS export that is mounted in the directory
     directory, share, options, uid    an NFS export to mount there, and the user that must be able to write
-    refusal                           why the pod cannot have this export
+    refusal                           why the pod cannot reach this storage
 
 If the new settings may lead to other storage, RUNNING also has `owner`: the backend's host, or `backups`.
 """
