@@ -42,6 +42,7 @@ class Cloud:
         fsid = settings.directory.rstrip("12")
 
         def open_pool(name):
+            assert name, "librados needs a name"
             if (fsid, name) not in self.pools or name == getattr(settings, "forbidden", None):
                 raise Missing
             return contextlib.nullcontext(self.pools[fsid, name])
@@ -95,9 +96,26 @@ def test_empty_backend_follows_the_usual_rules(cloud):
     assert check("down/p", "down/q") == Results(Outcome.UNREACHABLE, Outcome.UNREACHABLE).exit_code
 
 
-def test_typo_is_reported_as_such_while_the_running_settings_work(cloud):
+@pytest.mark.parametrize(("running", "names_volumes"), [("a/p", False), ("down/q", True)])
+def test_typo_is_reported_as_such(cloud, capsys, running, names_volumes):
     cloud.records = [{"id": OLD}]
-    assert check("a/p", "down/p") == Results(Outcome.UNREACHABLE, Outcome.PASSED).exit_code
+
+    assert check(running, "down/p") == (
+        HELD if names_volumes else Results(Outcome.UNREACHABLE, Outcome.PASSED).exit_code
+    )
+    message = capsys.readouterr().err
+    assert ("no response" in message, "1 volume " in message) == (True, names_volumes)
+
+
+def test_storages_that_stop_responding_are_not_the_same():
+    assert not stored_data.keeps_data(stored_data.Survey(), stored_data.Survey())
+
+
+def test_settings_that_pass_do_not_wait_for_the_running_ones(cloud, monkeypatch):
+    tested = []
+    monkeypatch.setattr(check_storage, "check_pool", lambda settings: tested.append(settings.pool))
+
+    assert (check("down/p", "a/q"), tested) == (0, ["q"])
 
 
 def test_unknown_number_holds_edits_and_deletions(cloud):
@@ -132,7 +150,7 @@ def test_export_changes_only_back_to_stranded_volumes(cloud, shares, expected):
 def test_pool_with_backups(cloud, running, new, forbidden, expected, metadata):
     backup = {"id": NEW, "volume_id": OLD, "container": "p", "service": CEPH_DRIVER, "service_metadata": metadata}
     on_nfs = {**backup, "id": OLD, "service": "nfs", "service_metadata": "prefix"}
-    cloud.records = [backup, on_nfs, {**backup, "id": "failed", "container": None, "service": None}]
+    cloud.records = [backup, on_nfs, {**backup, "id": "failed", "container": None}, {**on_nfs, "service": None}]
     cloud.pools = {("a", "p"): ["image" if metadata else f"volume-{OLD}.backup.{NEW}"]}
 
     assert check(running, new, stored_data.BACKUPS, forbidden=forbidden) == expected

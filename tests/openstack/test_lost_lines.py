@@ -40,7 +40,10 @@ def test_only_a_stricter_value_is_kept(section, key, stricter, harmless):
 def test_stating_the_default_that_the_message_names_ends_the_hold():
     running = Lines({"token": {"expiration": "60"}})
 
-    assert 'expiration: "3600"' in lost_lines("Keystone", running, Lines()).held("Keystone").message
+    assert (
+        'Restore the line, or write expiration: "3600"'
+        in lost_lines("Keystone", running, Lines()).held("Keystone").message
+    )
     assert lost_lines("Keystone", running, Lines({"TOKEN": {"expiration": "3600"}})).edits == ()
 
 
@@ -60,6 +63,7 @@ def test_other_lines_of_the_edit_are_applied():
     [
         pytest.param({DELETE: "role:admin", "volume:get": "!"}, {}, [DELETE, "volume:get"], id="lost"),
         pytest.param({DELETE: "role:admin"}, {DELETE: "role:reader"}, [], id="stated"),
+        pytest.param({DELETE: "!", "volume:get": "!"}, {DELETE: "!"}, ["volume:get"], id="one-of-two"),
         pytest.param({DELETE: "@", "volume:get": "!"}, {}, ["volume:get"], id="allowed-everyone"),
         pytest.param({"a": "role:x", DELETE: "rule:a"}, {DELETE: "role:admin"}, [], id="unused-helper"),
         pytest.param({"a": "role:x", DELETE: "not rule:a"}, {DELETE: "not rule:a"}, ["a"], id="used-helper"),
@@ -84,6 +88,11 @@ def test_lost_inline_rule_does_not_uncover_that_of_the_config_map(inline, is_kep
     )
 
     assert bool(kept.rules) == is_kept
+
+
+def test_inline_rule_may_move_to_the_config_map():
+    rules = {DELETE: "!"}
+    assert lost_lines("Cinder", Lines(rules=rules, inline=frozenset(rules)), Lines(rules=rules)).edits == ()
 
 
 def test_force_covers_only_its_own_lines():
