@@ -96,10 +96,9 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 63
-                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                description: Other namespaces whose clients may be granted access. Unset allows every namespace that the instance
-                  allows; [] allows only the API's own. When set, grants to all other clients are revoked, including manual
-                  ones.
+                  pattern: ^\*$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                description: 'Other namespaces whose clients may be granted access, or "*" for all. Default: none. A list
+                  without "*" also revokes the grants that were made in Pocket-ID to any other client.'
                 maxItems: 512
                 x-kubernetes-list-type: atomic
               instanceSelector:
@@ -334,6 +333,13 @@ spec:
               awaitedID:
                 type: string
                 description: ID of the API that this resource takes over when its current owner is deleted.
+              inheritedNamespaces:
+                type: array
+                items:
+                  type: string
+                description: Namespaces that were already using it while spec.allowedNamespaces was omitted. They stay allowed
+                  until that field is set.
+                x-kubernetes-list-type: atomic
               apiID:
                 type: string
                 description: ID in Pocket-ID.

@@ -224,8 +224,8 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 63
-                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                description: Other namespaces that may use the instance. Unset allows all; [] allows only the instance's own.
+                  pattern: ^\*$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                description: 'Other namespaces that may use the instance, or "*" for all. Default: those in adminNamespaces.'
                 maxItems: 512
                 x-kubernetes-list-type: atomic
               adminNamespaces:
@@ -1171,8 +1171,7 @@ spec:
                     - none
                     - starttls
                     - tls
-                    description: How the connection is secured.
-                    default: none
+                    description: 'How the connection is secured: starttls by default, tls for port 465, or none.'
                   skipCertVerify:
                     type: boolean
                     description: Skips certificate verification.
@@ -1539,8 +1538,7 @@ spec:
                     minimum: 1
                   configDisabled:
                     type: boolean
-                    description: Disables the settings page, so that settings come only from this resource.
-                    default: true
+                    description: 'Disables the settings page, so that settings come only from this resource; default: true.'
               userManagement:
                 type: object
                 description: Account and sign-up settings.
@@ -1555,8 +1553,7 @@ spec:
                     default: true
                   allowOwnAccountEdit:
                     type: boolean
-                    description: Whether users may change their own data.
-                    default: true
+                    description: 'Whether users may change their own data; default: true.'
                   allowUserSignups:
                     type: string
                     enum:
@@ -2190,6 +2187,13 @@ spec:
                   PrivateProxies: proxies in private networks are trusted while the route is enabled and trustedProxies is
                   unset. AllAddresses: the server also listens on localhost. runAsUser=N, runAsGroup=N, fsGroup=N: the pod
                   keeps these IDs unless podSecurityContext sets them.'
+                x-kubernetes-list-type: atomic
+              inheritedNamespaces:
+                type: array
+                items:
+                  type: string
+                description: Namespaces that were already using it while spec.allowedNamespaces was omitted. They stay allowed
+                  until that field is set.
                 x-kubernetes-list-type: atomic
               routeName:
                 type: string

@@ -167,16 +167,15 @@ spec:
                 default: false
               pkceEnabled:
                 type: boolean
-                description: Whether PKCE is required; Pocket-ID requires it of a public client.
-                default: false
+                description: Whether PKCE is required; Pocket-ID requires it of a public client. If omitted, a stricter value
+                  in Pocket-ID stays.
               requiresReauthentication:
                 type: boolean
-                description: Whether each login asks for the passkey again.
-                default: false
+                description: Whether each login asks for the passkey again. If omitted, a stricter value in Pocket-ID stays.
               requiresPushedAuthorizationRequests:
                 type: boolean
-                description: Whether authorization requests must be pushed (PAR).
-                default: false
+                description: Whether authorization requests must be pushed (PAR). If omitted, a stricter value in Pocket-ID
+                  stays.
               skipConsent:
                 type: boolean
                 description: Skips the consent screen.
@@ -184,17 +183,15 @@ spec:
               accessTokenDurationMinutes:
                 type: integer
                 format: int64
-                description: Access token lifetime in minutes.
+                description: Access token lifetime in minutes. If omitted, a stricter value in Pocket-ID stays.
                 minimum: 1
                 maximum: 525600
-                default: 60
               refreshTokenDurationMinutes:
                 type: integer
                 format: int64
-                description: Refresh token lifetime in minutes.
+                description: Refresh token lifetime in minutes. If omitted, a stricter value in Pocket-ID stays.
                 minimum: 1
                 maximum: 525600
-                default: 43200
               federatedIdentities:
                 type: array
                 items:
@@ -288,8 +285,8 @@ spec:
                       x-kubernetes-list-type: atomic
                     replayProtection:
                       type: boolean
-                      description: Whether an assertion needs a `jti` and may be used once.
-                      default: false
+                      description: Whether an assertion needs a `jti` and may be used once. If omitted, a stricter value in
+                        Pocket-ID stays.
                   required:
                   - issuer
                   x-kubernetes-validations:
@@ -332,7 +329,8 @@ spec:
                   - rule: '!has(self.__namespace__) || has(self.name)'
                     message: namespace may only be set together with name
                     fieldPath: .namespace
-                description: Restricts the client to members of these groups.
+                description: Restricts the client to members of these groups, and of those that list it. [] opens it to all
+                  users while no group lists it. Omitting the field never opens a restricted client.
                 maxItems: 256
                 x-kubernetes-list-type: atomic
               apiAccess:
@@ -697,7 +695,7 @@ spec:
             - rule: '!(has(self.clientID) && self.clientID.startsWith(''https://'')) || !(self.isPublic)'
               message: isPublic belongs to the metadata document of a client whose clientID is an https URL
               fieldPath: .isPublic
-            - rule: '!(has(self.clientID) && self.clientID.startsWith(''https://'')) || !(self.pkceEnabled)'
+            - rule: '!(has(self.clientID) && self.clientID.startsWith(''https://'')) || !(has(self.pkceEnabled) && self.pkceEnabled)'
               message: pkceEnabled belongs to the metadata document of a client whose clientID is an https URL
               fieldPath: .pkceEnabled
             - rule: '!(has(self.clientID) && self.clientID.startsWith(''https://'')) || !has(self.clientSecretRef)'
@@ -962,12 +960,19 @@ spec:
                 type: array
                 items:
                   type: string
-                description: IDs of the groups that may use it.
+                description: IDs of the groups that may use it, unless the restriction was made in Pocket-ID.
                 x-kubernetes-list-type: atomic
               groupsVanished:
                 type: boolean
-                description: 'True while every PocketIDUserGroup that listed the client is gone: it stays restricted until
-                  one lists it again, or spec.allowedUserGroups says who may use it.'
+                description: True if the client has lost its last group. It stays restricted until a group lists it again,
+                  or spec.allowedUserGroups says who may use it.
+              statedDefaults:
+                type: array
+                items:
+                  type: string
+                description: Security settings whose default the spec states. Such a line lifts a restriction only when it
+                  is written.
+                x-kubernetes-list-type: atomic
               resolvedReferences:
                 type: object
                 additionalProperties:

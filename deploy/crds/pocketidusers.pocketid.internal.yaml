@@ -40,7 +40,7 @@ spec:
             properties:
               userID:
                 type: string
-                description: User ID in Pocket-ID, a lowercase UUID; generated if unset. Immutable.
+                description: User ID in Pocket-ID, a lowercase UUID; generated if unset. It adopts an existing user. Immutable.
                 maxLength: 36
                 pattern: ^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$
               username:
@@ -347,8 +347,7 @@ spec:
                 default: false
               disabled:
                 type: boolean
-                description: Whether the user may not log in.
-                default: false
+                description: Whether the user may not log in. If omitted, a stricter value in Pocket-ID stays.
               locale:
                 type: string
                 description: Language, such as en or de.
@@ -472,8 +471,10 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
-                  leaves it there.'
+                - Orphan
+                description: What happens to the user when this resource is deleted. Retain disables a user whom Moorage created,
+                  until the resource returns, and only releases an adopted one. Orphan leaves the user able to log in. Delete
+                  deletes the user and their passkeys.
                 default: Retain
             x-kubernetes-validations:
             - rule: has(self.userID) == has(oldSelf.userID) && (!has(self.userID) || self.userID == oldSelf.userID)
@@ -659,6 +660,16 @@ spec:
               userID:
                 type: string
                 description: ID in Pocket-ID.
+              createdUserID:
+                type: string
+                description: ID of the user that Moorage created for this resource. Any other is adopted.
+              statedDefaults:
+                type: array
+                items:
+                  type: string
+                description: Security settings whose default the spec states. Such a line lifts a restriction only when it
+                  is written.
+                x-kubernetes-list-type: atomic
               username:
                 type: string
                 description: Name that the user logs in with.

@@ -140,6 +140,3 @@ data:
   resource.customizations.ignoreDifferences.pocketid.internal_PocketIDAPI: |
     jqPathExpressions:
       - .spec.permissions[]?.cimdAccess | select(. == false)
-  resource.customizations.ignoreDifferences.pocketid.internal_PocketIDOIDCClient: |
-    jqPathExpressions:
-      - .spec.federatedIdentities[]?.replayProtection | select(. == false)

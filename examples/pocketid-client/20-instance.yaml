@@ -11,4 +11,3 @@ spec:
     apiKeySecretRef:
       name: pocket-id-api-key
       key: token
-  allowedNamespaces: []

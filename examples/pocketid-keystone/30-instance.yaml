@@ -9,4 +9,3 @@ spec:
     apiKeySecretRef:
       name: pocket-id-api-key
       key: token
-  allowedNamespaces: []

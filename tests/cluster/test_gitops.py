@@ -191,9 +191,8 @@ def test_every_example_stays_synced(cluster, examples, options, tmp_path):
     [
         ("Keystone", "middleware", {"name": "audit", "filterFactory": "audit:factory"}, "position", "before", "after"),
         ("PocketIDAPI", "permissions", {"key": "orders.read", "name": "Read orders"}, "cimdAccess", False, True),
-        ("PocketIDOIDCClient", "federatedIdentities", {"issuer": "https://127.0.0.1"}, "replayProtection", False, True),
     ],
-    ids=["middleware", "permissions", "federatedIdentities"],
+    ids=["middleware", "permissions"],
 )
 def test_defaults_in_lists_stay_synced_and_hide_no_edit(
     cluster, examples, tmp_path, kind, list_name, item, field, default, other

@@ -16,6 +16,7 @@ from moorage.core.meta import Key, key_of
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS
 from moorage.pocketid import CONTROLLERS
 from moorage.pocketid.types import api, instance, oidcclient, user, usergroup
+from moorage.pocketid.user.retention import DISABLED_FOR
 
 from .faults import Deleted, Outage, Typo, broken
 from .subject import Guarantee, PreparedSubject, Subject
@@ -208,7 +209,7 @@ class User(OnServer):
     exempt = {"*[nN]ame.valueFrom": "resolved like email.valueFrom", "apiKeys.secretRef": "names an output"}
     edits = {"admin": False, "disabled": True, "apiKeys": None, "customClaims": None}
     removed = {"admin", "login", "API key", "claim role"}
-    outlives_deletion = {"admin", "login", "claim role"}
+    outlives_deletion = {"admin", "claim role", f"claim {DISABLED_FOR}"}
 
     async def populate(self):
         await self.harness.set_secret("address", email="subject@example.org")
@@ -294,7 +295,7 @@ class DeployedInstance(Subject):
     exempt = {
         "*.valueFrom": "resolved like smtp.password.valueFrom",
         "tls.secretRef": "resolved like smtp.password.valueFrom",
-        "persistence.existingClaim": "every change of storage is held back: see test_harmful_edits.py",
+        "persistence.existingClaim": "every change of storage is held back: see test_holds.py",
         "route.parentRefs": "the Gateway's controller resolves it",
     }
     edits = {"userManagement.allowUserSignups": "disabled"}

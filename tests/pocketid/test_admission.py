@@ -60,12 +60,7 @@ def test_client_defaults() -> None:
     spec = complete(CLIENT, client({}))["spec"]
     assert spec == {
         "isPublic": False,
-        "pkceEnabled": False,
-        "requiresReauthentication": False,
-        "requiresPushedAuthorizationRequests": False,
         "skipConsent": False,
-        "accessTokenDurationMinutes": 60,
-        "refreshTokenDurationMinutes": 43200,
         "deletionPolicy": "Delete",
     }
 
@@ -94,7 +89,7 @@ def test_nested_defaults_apply_when_their_block_is_present() -> None:
         "scopes": "scopes",
     }
     assert spec["clientSecretRotation"] == {"enabled": False}
-    assert spec["federatedIdentities"][0]["replayProtection"] is False
+    assert "replayProtection" not in spec["federatedIdentities"][0]
 
 
 @pytest.mark.parametrize("spec", [None, [], "text", {"secret": "text", "apiAccess": {}}])
@@ -146,3 +141,30 @@ def client(spec: Any, name: str = "my-app") -> dict[str, Any]:
     kind = CLIENT.kind
     meta = {"name": name, "namespace": "apps"}
     return {"apiVersion": kind.resource.api_version, "kind": kind.kind, "metadata": meta, "spec": spec}
+
+
+SUBJECT = {"issuer": "https://k.example", "subject": "wiki"}
+PINNED = {**SUBJECT, "jwks": "https://keys.example"}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "paths"),
+    [
+        ([PINNED], [SUBJECT], ["spec.federatedIdentities[0].jwks"]),
+        ([PINNED], [{**PINNED, "jwks": "https://k.example/.well-known/jwks.json"}], []),
+        ([PINNED], [{**SUBJECT, "subject": "other"}], []),
+        ([PINNED, SUBJECT], [SUBJECT], []),
+        ([PINNED], [PINNED, SUBJECT], []),
+    ],
+)
+def test_federated_identity_cannot_lose_a_line(before, after, paths):
+    new, old = (complete(CLIENT, client({"federatedIdentities": entries})) for entries in (after, before))
+    assert [error.path for error in admit(CLIENT, new, old)[1]] == paths
+
+
+def test_claim_that_marks_a_retained_user_is_refused():
+    user = BY_KIND["PocketIDUser"]
+    obj = client({"customClaims": [{"key": "pocketid.internal/disabled-for", "value": "a/b"}]}) | {
+        "kind": "PocketIDUser"
+    }
+    assert [error.path for error in admit(user, complete(user, obj))[1]] == ["spec.customClaims[0].key"]

@@ -1,4 +1,4 @@
-"""`lint` and admission warn about a group's list that may leave a client open."""
+"""`lint` and admission warn about a list that may leave a client open."""
 
 import pytest
 
@@ -35,12 +35,12 @@ def test_lint_hints_at_a_similar_client(entry, paths):
 
 
 @pytest.mark.parametrize(
-    ("entries", "paths"),
-    [
-        ([{"name": "wiki"}], ["spec.allowedOIDCClients"]),
-        ([], ["spec.allowedOIDCClients"]),
-        ([{"name": "wiki"}, {"name": "payroll", "namespace": "identity"}], []),
-    ],
+    ("before", "after", "paths"),
+    [([{"name": "staff"}], [], ["spec.allowedUserGroups"]), ([{"name": "staff"}], None, []), (None, [], [])],
 )
-def test_removing_a_client_warns(entries, paths):
-    assert warned(group(*entries), stored=[group({"name": "payroll"})]) == paths
+def test_emptying_a_clients_groups_warns(before, after, paths):
+    def client(groups):
+        spec = {} if groups is None else {"allowedUserGroups": groups}
+        return resource("PocketIDOIDCClient", "apps", "payroll", **spec)
+
+    assert warned(client(after), stored=[client(before)]) == paths

@@ -22,6 +22,17 @@ OTHER_DEFAULTS = {
     "PocketIDInstance spec.persistence.enabled",  # the safer default
     "PocketIDInstance spec.trustedProxies.enabled",  # applied when the object is parsed
     "PocketIDUser spec.apiKeys[].description",  # names the other operator
+    "PocketIDInstance spec.smtp.tls",  # the safer default
+    # An omitted restriction must be distinguishable from a lifted one.
+    "PocketIDInstance spec.ui.configDisabled",
+    "PocketIDInstance spec.userManagement.allowOwnAccountEdit",
+    "PocketIDOIDCClient spec.accessTokenDurationMinutes",
+    "PocketIDOIDCClient spec.refreshTokenDurationMinutes",
+    "PocketIDOIDCClient spec.pkceEnabled",
+    "PocketIDOIDCClient spec.requiresReauthentication",
+    "PocketIDOIDCClient spec.requiresPushedAuthorizationRequests",
+    "PocketIDOIDCClient spec.federatedIdentities[].replayProtection",
+    "PocketIDUser spec.disabled",
 }
 
 
@@ -55,7 +66,7 @@ def test_a_client_needs_no_spec():
     obj = {"apiVersion": "pocketid.internal/v1alpha1", "kind": "PocketIDOIDCClient", "metadata": {"name": "web"}}
     admission.kind.structural.default(obj)
     assert admit(admission, complete(admission, obj))[1] == []
-    assert obj["spec"]["accessTokenDurationMinutes"] == 60
+    assert obj["spec"]["deletionPolicy"] == "Delete"
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import pytest
@@ -13,7 +14,7 @@ from moorage.pocketid.types.references import BoundInstance, LabelSelector
 PROD = LabelSelector(match_labels={"env": "prod"})
 
 
-def instance(name: str, labels: dict[str, str] | None = None, allowed: list[str] | None = None) -> dict[str, Any]:
+def instance(name: str, labels: dict[str, str] | None = None, allowed: Sequence[str] | None = ("*",)) -> dict[str, Any]:
     """Build an instance in namespace `id`."""
     spec = {} if allowed is None else {"allowedNamespaces": allowed}
     return {"metadata": {"namespace": "id", "name": name, **({"labels": labels} if labels else {})}, "spec": spec}
@@ -79,7 +80,15 @@ def test_long_instance_list_is_truncated() -> None:
 
 @pytest.mark.parametrize(
     ("allowed", "namespace", "admitted"),
-    [(None, "apps", True), ([], "apps", False), ([], "id", True), (["apps"], "apps", True), (["other"], "apps", False)],
+    [
+        (None, "apps", False),
+        (None, "id", True),
+        (["*"], "apps", True),
+        ([], "apps", False),
+        ([], "id", True),
+        (["apps"], "apps", True),
+        (["other"], "apps", False),
+    ],
 )
 def test_instance_allows_its_own_and_listed_namespaces(
     allowed: list[str] | None, namespace: str, admitted: bool
@@ -87,7 +96,7 @@ def test_instance_allows_its_own_and_listed_namespaces(
     found = chosen(None, [instance("main", allowed=allowed)], namespace)
     assert (found == "main") is admitted
     if not admitted:
-        assert "add apps to spec.allowedNamespaces" in found
+        assert "spec.allowedNamespaces: [apps" in found
 
 
 def test_instance_that_disallows_the_namespace_is_ignored() -> None:

@@ -157,7 +157,25 @@ moorage/http/client.py:
   functions: [_attempt]
 moorage/pocketid/user/decide.py:
   tests: [tests/pocketid/lifecycle/test_retained_user.py]
-  functions: [removed_access_stays_removed]
+  functions: [record_return, user_was_read, _is_editable, mark_retained_user, remove_access]
+moorage/pocketid/user/retention.py:
+  tests: [tests/pocketid/lifecycle/test_retained_user.py]
+moorage/pocketid/user/authorization.py:
+  tests: [tests/pocketid/lifecycle/test_user_restrictions.py, tests/pocketid/lifecycle/test_user_adoption.py,
+    tests/pocketid/lifecycle/test_retained_user.py]
+  functions: [is_namesake]
+moorage/pocketid/oidcclient/registration/restrictions.py:
+  tests: [tests/pocketid/oidcclient/test_restrictions.py, tests/pocketid/oidcclient/test_takeover.py]
+moorage/pocketid/migrations.py:
+  tests: [tests/pocketid/test_namespaces.py]
+moorage/pocketid/tenancy/namespaces.py:
+  tests: [tests/pocketid/test_selection.py, tests/pocketid/test_namespaces.py]
+  functions: [admits]
+moorage/pocketid/instance/workload/holds.py:
+  tests: [tests/pocketid/instance/test_holds.py, tests/pocketid/instance/test_harmful_edits.py]
+moorage/pocketid/instance/workload/decide.py:
+  tests: [tests/pocketid/instance/test_first_user.py]
+  functions: [route_awaits_first_user]
 
 # SQL accounts
 moorage/openstack/sql_account.py:

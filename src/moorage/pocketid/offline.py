@@ -60,7 +60,7 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
     deployed = WorkloadState(instance.spec.image or image, _existing_claim(instance), sources)
     manifests: list[JsonObject] = []
     for rule in (*STARTUP_RULES, *POST_START_RULES):
-        state = InstanceState(instance, render.address(instance), "", None, 0.0, now, deployed)
+        state = InstanceState(instance, render.address(instance), "", None, 0.0, now, deployed, has_users=True)
         while (result := rule(state, deployed)) is not None:
             if isinstance(result, Outcome):
                 if _is_progress(result):

@@ -85,6 +85,7 @@ TABLE = [
     Route("PUT", f"{_USER}/{{id}}/user-groups", users.set_groups),
     Route("POST", f"{_USER}/{{id}}/one-time-access-token", users.create_login_code),
     Route("POST", "/api/one-time-access-token/{token}", users.exchange_login_code, Access.ANYBODY),
+    Route("GET", "/api/signup/setup", users.check_setup, Access.ANYBODY),
     Route("POST", "/api/signup/setup", users.set_up, Access.ANYBODY),
     Route("GET", "/api/api-keys", users.list_keys, Access.USER),
     Route("POST", "/api/api-keys", users.create_key, Access.SESSION),

@@ -194,15 +194,17 @@ def _code(call: Call, client: Client, form: Mapping[str, str]) -> dict[str, Any]
 
 def _refresh(call: Call, client: Client, form: Mapping[str, str]) -> dict[str, Any]:
     kept = call.fake.issued.refresh.pop(digest(form.get("refresh_token", "")), None)
-    if kept is None or kept.client != client.id or kept.end <= call.now or kept.user not in call.store.users:
-        raise OAuthError(400, "invalid_grant")
-    if not call.store.allowed(client, kept.user):
+    if kept is None or kept.client != client.id or kept.end <= call.now:
         raise OAuthError(400, "invalid_grant")
     return user_tokens(call, client, kept)
 
 
 def user_tokens(call: Call, client: Client, code: Code) -> dict[str, Any]:
-    user = call.store.users[code.user]
+    """The server checks the user's access again whenever it issues tokens."""
+    user = call.store.users.get(code.user)
+    if user is None or user.settings["disabled"] or not call.store.allowed(client, user.id):
+        raise OAuthError(400, "invalid_grant")
+
     scope, now = " ".join(code.scopes), call.now // SECOND
     claims = {"sub": user.id, "aud": [client.id, call.fake.app_url], "scope": scope, "scp": list(code.scopes)}
     access, life = _access(call, client, claims)

@@ -116,15 +116,18 @@ def replace(call: Call) -> Response:
     settings = parse_write(call, body, errors)
     errors.raise_if_any()
     user = from_path(call)
-    if user.ldap_id:
-        raise ApiError(403, "ldap_user_update")
+    if user.ldap_id:  # the server accepts the request, and ignores everything but the locale
+        settings = user.settings | {"locale": settings["locale"]}
     check_unique(call, settings, but=user.id)
     user.settings = settings
     return json_response(call.fake.serialize.user(user))
 
 
 def delete(call: Call) -> Response:
-    call.store.delete_user(from_path(call).id)
+    user = from_path(call)
+    if user.ldap_id and not user.settings["disabled"]:
+        raise ApiError(403, "ldap_user_update")
+    call.store.delete_user(user.id)
     return NO_CONTENT
 
 
@@ -186,9 +189,19 @@ def exchange_login_code(call: Call) -> Response:
     return _session_response(call, user)
 
 
+def _has_human_user(call: Call) -> bool:
+    return any(id != STATIC_OWNER for id in call.store.users)
+
+
+def check_setup(call: Call) -> Response:
+    if _has_human_user(call):
+        raise ApiError(404, "setup_not_available")
+    return NO_CONTENT
+
+
 def set_up(call: Call) -> Response:
     """The first human user becomes the administrator."""
-    if any(id != STATIC_OWNER for id in call.store.users):
+    if _has_human_user(call):
         raise ApiError(409, "setup_already_completed")
     body, errors = as_fields(call.json()), FieldErrors()
     settings = parse_write(call, body, errors)

@@ -23,6 +23,7 @@ from tests.pocketid.base_harness import BaseHarness, create_namespace, decoded_d
 from tests.real.prepared_apiserver import prepared_apiserver
 from tests.waiting import until
 
+from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.outcome import Outcome
 from moorage.kube.client import Client
@@ -41,6 +42,7 @@ NAME = "id"
 KEY = "a-key-of-more-than-sixteen"
 IMAGE = "pocket-id:v2.14.0"
 SPEC: JsonObject = {"encryptionKey": {"value": KEY}, "image": IMAGE, "appUrl": "https://id.example.org"}
+LDAP = {"url": "ldap://127.0.0.1", "bindDN": "cn=reader", "base": "dc=example", "bindPassword": {"value": "made-up"}}
 
 
 class FakeResolver(AbstractResolver):
@@ -185,6 +187,11 @@ class Harness(BaseHarness):
     async def annotate(self, **annotations: str) -> None:
         await self.annotate_object(KIND.resource, NAME, annotations)
 
+    async def force(self) -> None:
+        """Force the change that is held back."""
+        annotations = {FORCE_ROLLOUT: (await self.status())["heldChange"]["revision"]}
+        await self.client.patch(KIND.resource, self.key, {"metadata": {"annotations": annotations}})
+
     async def delete(self) -> None:
         """Delete the instance, and wait until its children are garbage collected."""
         uid = (await self.stored())["metadata"]["uid"]
@@ -241,6 +248,7 @@ async def harness(
     addresses = claim(BLOCKS, folder / "addresses")
     try:
         address, fake = str(addresses.block[1]), Fake()
+        fake.plain_key()  # gives the server a user, without whom it is not routed
         async with serving(fake, PORT, address, tls):
             yield Harness(client, fake, address, namespace)
     finally:

@@ -25,6 +25,8 @@ async def created(_: Harness) -> None:
 
 async def changed(env: Harness) -> None:
     await env.edit(image="pocket-id:v2.17.0", deletionPolicy="Delete", databaseUrl=None)
+    await env.drive()
+    await env.force()
     await env.client.delete(SECRETS, Key(env.namespace, f"{NAME}-static-api-key"))
 
 

@@ -86,6 +86,7 @@ def snapshot(case: dict[str, Any]) -> InstanceState:
         120.0,
         NOW,
         _with_refusal(workload, case),
+        has_users=True,
     )
 
 

@@ -8,7 +8,7 @@ from moorage.kube.resources import DEPLOYMENTS
 from moorage.pocketid.instance.workload import ldap, pods
 from moorage.pocketid.types.instance import KIND
 
-from .harness import IMAGE
+from .harness import IMAGE, LDAP
 
 POD = {
     "runAsNonRoot": True,
@@ -20,7 +20,6 @@ POD = {
 CONTAINER = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
 AS_ROOT = {"capabilities": {"drop": ["ALL"], "add": ["CHOWN", "DAC_OVERRIDE", "SETGID", "SETUID"]}}
 ROOT_INIT = {"name": "chown", "image": IMAGE, "securityContext": {"runAsUser": 0}}
-LDAP = {"url": "ldap://127.0.0.1", "bindDN": "cn=reader", "base": "dc=example", "bindPassword": {"value": "made-up"}}
 
 
 async def contexts(env):

@@ -104,7 +104,10 @@ class Harness(BaseHarness):
         """Create a Ready instance for the fake."""
         rt = _KINDS["Instance"].resource
         meta = {"name": name, "namespace": NAMESPACE, "labels": labels}
-        spec = {"external": {"url": url or self.url, "apiKeySecretRef": {"name": "api-key", "key": "token"}}}
+        spec: JsonObject = {
+            "external": {"url": url or self.url, "apiKeySecretRef": {"name": "api-key", "key": "token"}}
+        }
+        spec |= {"allowedNamespaces": ["*"]}
         await self.client.create(rt, {"apiVersion": rt.api_version, "kind": rt.kind, "metadata": meta, "spec": spec})
         await self.set_instance_ready(name, url=url)
 

@@ -65,6 +65,7 @@ async def test_api_is_created_with_permissions_and_cimd_access(env: Harness) -> 
     assert found == {
         "observedGeneration": 1,
         "instance": {"namespace": NAMESPACE, "name": "main", "url": env.url},
+        "inheritedNamespaces": [],
         "apiID": api.id,
         "name": NAME,
         "resource": AUDIENCE,

@@ -45,10 +45,17 @@ async def reconcile_concurrently(env: Harness, names: list[str]) -> None:
         await asyncio.gather(*(reconciler(Key(NAMESPACE, name)) for name in names))
 
 
+async def create_claimant(env: Harness, case: Case, name: str) -> None:
+    """Create a resource that adopts the object if it exists."""
+    await env.create(case.kind, name, **case.spec)
+    if case is USER:
+        await env.annotate(case.kind, name, adopt_user="true")
+
+
 async def create_conflicting(env: Harness, case: Case) -> None:
     """Create resource `old`, which owns the object, and resource `new`, which declares the same one."""
     for name in ("old", "new"):
-        await env.create(case.kind, name, **case.spec)
+        await create_claimant(env, case, name)
         await env.reconcile_once(name)
 
 
@@ -67,10 +74,10 @@ async def test_one_of_concurrent_duplicates_wins_and_losers_delete_nothing(
 ) -> None:
     async with harness(tmp_path, case.controller) as env:
         if there:
-            await create_terminating(env, case, deletionPolicy="Retain")
+            await create_terminating(env, case, deletionPolicy="Orphan" if case is USER else "Retain")
             await env.reconcile_once("old")
         names = [f"twin-{number}" for number in range(many)]
-        await asyncio.gather(*(env.create(case.kind, name, **case.spec) for name in names))
+        await asyncio.gather(*(create_claimant(env, case, name) for name in names))
         await reconcile_concurrently(env, names)
         stored = (await env.client.list(case.controller.kind.resource)).items
         losers = [item["metadata"]["name"] for item in stored if ready_status(item) == "False/Conflict"]
@@ -85,6 +92,8 @@ async def test_concurrent_users_with_one_email_do_not_overwrite_each_other(tmp_p
     async with harness(tmp_path, USER_CONTROLLER) as env:
         await env.create("User", "ann", email={"value": "it@example.org"})
         await env.create("User", "root", email={"value": "it@example.org"}, admin=True)
+        for name in ("ann", "root"):
+            await env.annotate("User", name, adopt_user="true")
         await reconcile_concurrently(env, ["ann", "root"])
         assert {ready_status(await env.stored("User", name)) for name in ("ann", "root")} == {
             "True/Reconciled",
@@ -98,7 +107,7 @@ async def test_object_adopted_by_a_successor_is_retained(tmp_path: Path, case: C
     async with harness(tmp_path, case.controller) as env:
         await create_terminating(env, case)
         before, events = ids(env, case), list[Event]()
-        await env.create(case.kind, "new", **case.spec)
+        await create_claimant(env, case, "new")
         await env.reconcile_once("new")
         await env.settle("old", events)
         assert (await env.stored(case.kind, "old"), ids(env, case)) == (None, before)
@@ -109,7 +118,7 @@ async def test_object_adopted_by_a_successor_is_retained(tmp_path: Path, case: C
 async def test_successor_racing_a_deletion_ends_with_a_live_object(tmp_path: Path, case: Case) -> None:
     async with harness(tmp_path, case.controller) as env:
         await create_terminating(env, case)
-        await env.create(case.kind, "new", **case.spec)
+        await create_claimant(env, case, "new")
         await reconcile_concurrently(env, ["old", "new"])
         assert [(await env.stored(case.kind, "new") or {})["status"][case.field]] == ids(env, case)
 

@@ -87,6 +87,7 @@ async def test_adopted_user_keeps_undeclared_fields_and_gets_no_link(env: Harnes
     spec: dict[str, Any] = {} if by == "username" else {"email": {"value": "Ada@example.org"}}
     events: list[Event] = []
     await env.create(KIND, NAME, **spec)
+    await env.annotate(KIND, NAME, adopt_user="true")
     assert isinstance(await env.settle(NAME, events), Done)
     user = only_user(env)
     assert user.id == existing.id
@@ -162,7 +163,9 @@ async def test_static_api_key_user_is_never_adopted(env: Harness) -> None:
 async def test_only_claims_are_written_to_an_ldap_user(env: Harness) -> None:
     existing = add_user(env, "ada", "ada@example.org")
     existing.ldap_id = "uid=ada"
-    await env.create(KIND, NAME, firstName={"value": "Ours"}, customClaims=[{"key": "a", "value": "b"}])
+    await env.create(
+        KIND, NAME, userID=existing.id, firstName={"value": "Ours"}, customClaims=[{"key": "a", "value": "b"}]
+    )
     outcome = await env.settle(NAME)
     assert isinstance(outcome, Waiting)
     assert outcome.reason == "ManagedByDirectory"

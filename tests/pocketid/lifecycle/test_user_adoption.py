@@ -18,6 +18,7 @@ async def env(tmp_path):
     async with harness(tmp_path, CONTROLLER) as created:
         add_user(created, NAME, "ada@example.org", disabled=True).claims = list(CLAIMS)
         await created.create(KIND, NAME)
+        await created.annotate(KIND, NAME, adopt_user="true")
         yield created
 
 

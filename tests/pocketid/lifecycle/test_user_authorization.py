@@ -77,7 +77,7 @@ async def test_tenant_cannot_adopt_an_existing_user(env: Harness, spec: dict[str
 
 
 async def test_restoring_the_id_in_the_status_restores_ownership(env: Harness) -> None:
-    await env.create(KIND, NAME)
+    await env.create(KIND, NAME, deletionPolicy="Orphan")
     await env.settle(NAME)
     stored = await env.stored(KIND, NAME)
     assert stored is not None
@@ -177,7 +177,7 @@ async def test_admin_namespace_can_adopt_an_administrator(env: Harness) -> None:
     await env.client.patch(
         INSTANCE.resource, Key(INSTANCE_NAMESPACE, "main"), {"spec": {"adminNamespaces": [NAMESPACE]}}
     )
-    await env.create(KIND, NAME, username={"value": "boss"}, admin=True)
+    await env.create(KIND, NAME, userID=user.id, username={"value": "boss"}, admin=True)
     await env.settle(NAME)
     stored = await env.stored(KIND, NAME)
     assert ready_status(stored) == "True/Reconciled"

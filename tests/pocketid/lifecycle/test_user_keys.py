@@ -139,7 +139,7 @@ async def test_keys_left_with_a_disabled_user_are_reported(env: Harness) -> None
     await env.delete(KIND, NAME)
     events: list[Event] = []
     await env.settle(NAME, events)
-    assert [event.reason for event in events] == ["Retained", "LeftBehind"]
+    assert [event.reason for event in events] == ["UserUpdated", "Retained", "LeftBehind"]
 
 
 async def test_one_login_lists_deletes_and_creates_keys(env: Harness) -> None:

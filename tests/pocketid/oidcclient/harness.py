@@ -150,9 +150,9 @@ class Harness(BaseHarness):
         await self.annotate_object(KIND.resource, KEY.name, annotations)
 
     async def create_instance(self, name: str = INSTANCE_KEY.name, url: str = "", **spec: Any) -> None:
-        """Create an external instance, by default for the fake."""
+        """Create an external instance that all namespaces may use, by default for the fake."""
         ref = {"name": "pocketid-key", "key": "token"}
-        desired = {"external": {"url": url or self.url, "apiKeySecretRef": ref}, **spec}
+        desired = {"external": {"url": url or self.url, "apiKeySecretRef": ref}, "allowedNamespaces": ["*"], **spec}
         await self.client.create(INSTANCE.resource, resource(INSTANCE, name, desired))
 
     async def create_group(

@@ -267,11 +267,8 @@ async def test_api_allowed_namespaces_grant_and_revoke_access(env: Harness) -> N
     await env.create(apiAccess=[desired])
     await env.settle()
     ready, message = await env.ready_status()
-    assert ready == "False/APIAccessReconcileError"
-    assert (
-        "PocketIDAPI default/orders does not allow clients from namespace apps: see its spec.allowedNamespaces"
-        in message
-    )
+    assert ready == "False/NotPermitted"
+    assert "spec.allowedNamespaces: [apps]" in message
     assert env.fake.store.grants == {}
     await env.client.patch(API.resource, named, {"spec": {"allowedNamespaces": ["apps"]}})
     await env.settle()
@@ -292,7 +289,7 @@ async def create_foreign_api(env: Harness, name: str, audience: str) -> None:
     """Create a Ready PocketIDAPI in the `default` namespace."""
     created = Api(name, audience, env.fake.clock.now(), [Permission("read", "read", "")])
     env.fake.store.apis[created.id] = created
-    body = resource(API, name, {"resource": audience})
+    body = resource(API, name, {"resource": audience, "allowedNamespaces": ["*"]})
     body["metadata"]["namespace"] = "default"
     await env.client.create(API.resource, body)
     listed = [{"id": item.id, "key": item.key, "name": item.name} for item in created.permissions]

@@ -54,24 +54,54 @@ async def test_unknown_group_prevents_creation(env: Harness) -> None:
 
 
 @pytest.mark.case("PIDG5", "B72")
-async def test_removing_the_last_reference_lifts_the_restriction(env: Harness) -> None:
+@pytest.mark.parametrize("side", ["client", "group"])
+@pytest.mark.parametrize("annotation", ["false", "true"])
+async def test_client_without_its_last_group_admits_nobody_until_it_is_opened(env, side, annotation):
+    await env.create_group("staff", clients=("wiki",) if side == "group" else ())
+    await env.create(**({"allowedUserGroups": [{"name": "staff"}]} if side == "client" else {}))
+    await env.annotate(allow_weaker_settings=annotation)
+    await env.settle()
+
+    await env.edit(allowedUserGroups=None)
+    await env.client.patch(USER_GROUP.resource, Key(NAMESPACE, "staff"), {"spec": {"allowedOIDCClients": None}})
+    for _ in range(2):
+        await env.settle()
+        assert group_restriction(env) == (True, set())
+
+    reason, message = await env.ready_status()
+    assert reason == "False/UserGroupNotFound"
+    assert "allowedUserGroups: []" in message
+
+    await env.edit(allowedUserGroups=[])
+    await env.settle()
+    assert group_restriction(env) == (False, set())
+    assert [event.type for event in env.events if event.reason == "ClientOpened"] == ["Warning"]
+
+
+async def test_failed_removal_of_the_last_group_is_repeated(env):
+    env.add_server_group("staff")
+    await env.create(allowedUserGroups=[{"groupName": "staff"}])
+    await env.settle()
+
+    await env.edit(allowedUserGroups=None)
+    env.fake.faults.add("status", method="PUT", path="*/allowed-user-groups")
+    await env.reconcile_once()
+    await env.settle()
+
+    assert group_restriction(env) == (True, set())
+
+
+async def test_closed_client_is_recreated_closed(env):
     env.add_server_group("staff")
     await env.create(allowedUserGroups=[{"groupName": "staff"}])
     await env.settle()
     await env.edit(allowedUserGroups=None)
     await env.settle()
-    assert group_restriction(env) == (False, set())
 
+    env.fake.store.delete_client(env.server_client().id)
+    await env.settle()
 
-@pytest.mark.case("PIDG5")
-async def test_removal_from_the_last_group_lifts_the_restriction_with_a_warning(env: Harness) -> None:
-    await env.create_group("staff", clients=("wiki",))
-    await env.create()
-    await env.settle()
-    await env.client.patch(USER_GROUP.resource, Key(NAMESPACE, "staff"), {"spec": {"allowedOIDCClients": None}})
-    await env.settle()
-    assert group_restriction(env) == (False, set())
-    assert [event.type for event in env.events if event.reason == "ClientOpened"] == ["Warning"]
+    assert group_restriction(env) == (True, set())
 
 
 async def test_deleting_a_listing_group_keeps_the_restriction(env: Harness) -> None:

@@ -9,7 +9,8 @@ from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 from .harness import NAMESPACE, group_restriction
 
 STAFF = Key(NAMESPACE, "staff")
-OPEN = (False, set())
+OPEN = ((False, set()), "True/Reconciled")
+CLOSED = ((True, set()), "False/UserGroupNotFound")
 
 
 @pytest.fixture
@@ -31,14 +32,14 @@ async def settled(env):
 
 @pytest.mark.parametrize("own_list", [None, []])
 @pytest.mark.parametrize("entry", [{"name": "wik"}, {"name": "docs"}, {"name": "wiki", "namespace": "other"}])
-async def test_opening_waits_for_an_unresolved_entry(env, restricted, entry, own_list):
+async def test_removal_waits_for_an_unresolved_entry(env, restricted, entry, own_list):
     await env.edit(allowedUserGroups=own_list)
     await list_clients(env, entry)
     for _ in range(2):
         assert await settled(env) == (restricted, "False/OpeningHeldBack")
 
     await list_clients(env)
-    assert await settled(env) == (OPEN, "True/Reconciled")
+    assert await settled(env) == (CLOSED if own_list is None else OPEN)
 
 
 async def test_deleting_the_group_does_not_end_the_wait(env, restricted):
@@ -76,7 +77,7 @@ async def test_unrelated_mistake_delays_nothing(env, restricted):
     await env.create_group("people", clients=("payroll",))
     await list_clients(env)
 
-    assert await settled(env) == (OPEN, "True/Reconciled")
+    assert await settled(env) == CLOSED
 
 
 async def test_removal_that_narrows_access_is_applied(env, restricted):

@@ -206,7 +206,7 @@ async def test_later_matching_instance_does_not_affect_a_bound_client(env: Harne
     await create_namespaces(env, "rogue")
     async with serving(Fake()) as other:
         await create_own_instance(env, "rogue", other, env.fake)
-        await env.client.patch(INSTANCE.resource, Key("rogue", "own"), {"spec": {"allowedNamespaces": None}})
+        await env.client.patch(INSTANCE.resource, Key("rogue", "own"), {"spec": {"allowedNamespaces": ["*"]}})
         await env.settle()
         assert (await env.ready_status())[0] == "True/Reconciled"
         assert (await env.status())["instance"]["namespace"] == NAMESPACE

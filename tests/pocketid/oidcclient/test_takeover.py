@@ -34,7 +34,7 @@ async def test_adoption_waits_until_the_settings_are_declared(env: Harness, spec
     await env.edit(allowedUserGroups=[], **STRICT)
     await env.settle()
     assert (await env.ready_status())[0] == "True/Reconciled"
-    await env.edit(pkceEnabled=None)
+    await env.edit(pkceEnabled=False)
     await env.settle()
     assert not env.server_client().settings["pkceEnabled"]
 

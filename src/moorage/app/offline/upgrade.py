@@ -15,6 +15,7 @@ from moorage.delegation.controller.types import KIND as DELEGATABLE_SERVICE
 from moorage.keystone import changed_defaults as keystone
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.openstack.types import Database
+from moorage.pocketid import changed_defaults as pocketid
 from moorage.runtime.clusters.registration import lacks_namespaces
 
 _PUBLIC_PASSWORD: Final = b"change-me-"  # the start of every password that the examples used to have
@@ -38,6 +39,8 @@ def _changed_defaults(obj: JsonObject) -> Iterator[ChangedDefault]:
         yield from delegation.of_config_map(obj)
     elif obj["kind"] in ("Keystone", "Cinder"):
         yield from _of_database(Database.model_validate(obj["spec"]["database"]))
+    elif obj["kind"].startswith("PocketID"):
+        yield from pocketid.of_resource(obj)
 
     if obj["kind"] == CINDER.kind:
         yield from cinder.of_cinder(CINDER.parse({**obj, "status": {}}).spec)

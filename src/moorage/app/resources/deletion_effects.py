@@ -75,7 +75,9 @@ def declared_effects(manifest: JsonObject) -> list[str]:
 def _of_spec(obj: JsonObject) -> Iterator[str]:
     kind = obj["kind"]
     verb = "deletes" if text_at(obj, "spec", "deletionPolicy") == "Delete" else "keeps"
-    if kind in _BY_POLICY:
+    if kind == "PocketIDUser" and (text_at(obj, "spec", "deletionPolicy") or "Retain") == "Retain":
+        yield "keeps the user and their passkeys in Pocket-ID, and disables the user unless they were adopted"
+    elif kind in _BY_POLICY:
         yield f"{verb} {_BY_POLICY[kind]}"
     elif kind == "DelegatableService":
         yield describe_deletion(obj)

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import Key
+from moorage.core.meta import JsonObject, Key, key_of, status_of
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
@@ -21,15 +22,17 @@ from moorage.pocketid.lifecycle.observe import (
     refetch,
     with_recorded_id,
 )
+from moorage.pocketid.migrations import namespaces_to_record
 from moorage.pocketid.rest.client import Api, NotFound, PocketID, PocketIDError, audience
 from moorage.pocketid.rest.models import Holder
 from moorage.pocketid.settings import settings
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM
-from moorage.pocketid.tenancy.namespaces import admits
+from moorage.pocketid.tenancy.namespaces import admits, unlisted_warning
 from moorage.pocketid.tenancy.selection import bound_instance
-from moorage.pocketid.types.api import KIND
+from moorage.pocketid.types.api import KIND, PocketIDAPI
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.references import ALL_NAMESPACES
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
@@ -50,8 +53,10 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
     api = KIND.parse(obj)
     binding = bind_instance(ctx, api)
     naming = referring_clients(ctx, binding, BY_NAMED_API, key)
-    admitted = tuple(name for name in naming if admits(obj, name.partition("/")[0]))
-    state = ApiState(api, binding, settings().resync, referring=admitted)
+    inherited = namespaces_to_record(obj, lambda: _namespaces_with_grants(ctx, api))
+    admitted = tuple(name for name in naming if _is_admitted(obj, name.partition("/")[0], inherited))
+    state = ApiState(api, binding, settings().resync, referring=admitted, inherited_namespaces=tuple(inherited))
+    state = replace(state, namespace_warning=unlisted_warning(obj, inherited))
     state = with_recorded_id(state, api.status.api_id, EXTERNAL_KIND)
 
     if binding.client is None or not binding.ready:
@@ -61,6 +66,16 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
     if api.metadata.deletion_timestamp:
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
     return await _observe_server(ctx, state, binding.client, search)
+
+
+def _namespaces_with_grants(ctx: ReconcileContext, api: PocketIDAPI) -> Iterator[str]:
+    for client in ctx.cache.list(CLIENT.resource, index=BY_NAMED_API, value=str(api.key)):
+        if api.status.api_id in (status_of(client).get("managedAPIs") or ()):
+            yield key_of(client).namespace
+
+
+def _is_admitted(api: JsonObject, namespace: str, inherited: list[str]) -> bool:
+    return admits(api, namespace, is_in_use=namespace in inherited)
 
 
 def _search(ctx: ReconcileContext, state: ApiState, client: PocketID) -> Search[Api]:
@@ -85,12 +100,9 @@ async def _observe_server(ctx: ReconcileContext, state: ApiState, client: Pocket
 
 async def _with_disallowed(ctx: ReconcileContext, state: ApiState, client: PocketID) -> ApiState:
     """Find the grants to revoke, unless the instance is annotated to leave its objects alone."""
-    if (
-        state.found is None
-        or state.conflict
-        or state.binding.retains_objects
-        or state.resource.spec.allowed_namespaces is None
-    ):
+    allowed = state.resource.spec.allowed_namespaces
+    has_allowlist = allowed is not None and ALL_NAMESPACES not in allowed
+    if state.found is None or state.conflict or state.binding.retains_objects or not has_allowlist:
         return state
     try:
         holders = await client.list_api_holders(state.found.id)

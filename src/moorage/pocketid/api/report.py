@@ -6,11 +6,13 @@ from typing import Any, Final
 
 from moorage.core.outcome import Outcome
 from moorage.pocketid.lifecycle.report import (
+    NAMESPACES_NOT_LISTED,
     SHARED_EVENTS,
     SHARED_REASONS,
     build_report,
     optional_timestamp,
     successor_status,
+    with_warning,
 )
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Report
@@ -27,13 +29,17 @@ EVENTS: Final = (
     "AccessRevoked",
     "Retained",
     "NotPermitted",
+    NAMESPACES_NOT_LISTED,
     *SHARED_EVENTS,
 )
 """Event reasons, for the generated reference."""
 
 
 def report(state: ApiState, outcome: Outcome) -> Report:
-    return build_report(state, outcome, successor_status(state) | ({} if state.owned is None else _status(state)))
+    status = successor_status(state) | {"inheritedNamespaces": list(state.inherited_namespaces)}
+    if state.owned is not None:
+        status |= _status(state)
+    return with_warning(build_report(state, outcome, status), NAMESPACES_NOT_LISTED, state.namespace_warning)
 
 
 def _status(state: ApiState) -> dict[str, Any]:

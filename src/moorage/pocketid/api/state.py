@@ -54,9 +54,16 @@ Plan: TypeAlias = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess 
 
 @dataclass(frozen=True)
 class ApiState(ExternalResourceState[PocketIDAPI, Api]):
-    """State of one reconcile. `disallowed` lists clients whose grants violate `allowedNamespaces`."""
+    """State of one reconcile.
+
+    Args:
+        disallowed: clients whose grants violate `allowedNamespaces`.
+        inherited_namespaces, namespace_warning: those that are allowed although the spec omits that field.
+    """
 
     disallowed: tuple[Holder, ...] = ()
+    inherited_namespaces: tuple[str, ...] = ()
+    namespace_warning: str = ""
 
     @cached_property
     def name(self) -> str:

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
 from moorage.core.meta import JsonObject
 from moorage.pocketid.rest.client import Api, Claim, Group, Permission, User
+from moorage.pocketid.types.user import ADOPT, UUID
 from moorage.pocketid.types.user import KIND as USER
-from moorage.pocketid.types.user import UUID
+from moorage.pocketid.user.retention import without_marks
 
 Refs: TypeAlias = Mapping[tuple[str, str], JsonObject]
 """Resource references by kind and Pocket-ID ID."""
@@ -35,6 +36,7 @@ class RequiredSecret:
 class Draft:
     spec: JsonObject
     needed: tuple[RequiredSecret, ...] = ()
+    annotations: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,9 +83,9 @@ def user_draft(user: User, name: str) -> Drafted:
         admin=user.is_admin,
         disabled=user.disabled,
         locale=user.locale,
-        customClaims=_claims(user.claims),
+        customClaims=_claims(without_marks(user.claims)),
     )
-    return Draft(spec)
+    return Draft(spec, annotations={} if "userID" in spec else {ADOPT: "true"})
 
 
 def _value(text: str | None, default: str = "") -> JsonObject | None:

@@ -23,6 +23,7 @@ from .drafts import (
     Undeclarable,
     api_draft,
     group_draft,
+    omit_empty,
     user_draft,
 )
 from .inventory import Inventory
@@ -116,7 +117,7 @@ class _Writer:
                 case Owned(owner):
                     self.result.skipped.append(_omitted(kind, item, owner))
                 case Draft() as result:
-                    written.append((item, self._manifest(kind, names[item.id], result.spec), result))
+                    written.append((item, self._manifest(kind, names[item.id], result), result))
         self._take(kind, written)
 
     def _take(self, kind: Kind[Any], written: list[tuple[T, JsonObject, Draft]]) -> None:
@@ -136,14 +137,14 @@ class _Writer:
             self.result.skipped.append(_omitted(kind, item, str(owner)))
         return owner is not None
 
-    def _manifest(self, kind: Kind[Any], name: str, spec: JsonObject) -> JsonObject:
+    def _manifest(self, kind: Kind[Any], name: str, draft: Draft) -> JsonObject:
         selector = {"instanceSelector": {"matchLabels": dict(self._place.selector)}} if self._place.selector else {}
         where = {"namespace": self._place.namespace} if self._place.namespace else {}
         return {
             "apiVersion": kind.resource.api_version,
             "kind": kind.kind,
-            "metadata": {"name": name, **where},
-            "spec": {**selector, **spec},
+            "metadata": {"name": name, **where, **omit_empty(annotations=dict(draft.annotations))},
+            "spec": {**selector, **draft.spec},
         }
 
     def _refused(self, kind: Kind[Any], manifests: list[JsonObject]) -> dict[str, str]:

@@ -56,7 +56,6 @@ def _instance(url: str, namespace: str) -> tuple[JsonObject, RequiredSecret]:
         "metadata": {"name": NAME, **where},
         "spec": {
             "external": {"url": url, "apiKeySecretRef": {"name": KEY_SECRET, "key": KEY_NAME}},
-            "allowedNamespaces": [],
         },
     }
     return manifest, RequiredSecret(KEY_SECRET, KEY_NAME, f"the API key of {url}")

@@ -12,17 +12,19 @@ from moorage.runtime.spec import Finalized
 
 from .decide_deletion import DELETION, protect_key_secret, release_unused_key_secrets, requeue_after
 from .state import FailureKind, InstanceState, Plan, ProbeFailure
-from .workload.decide import POST_START_RULES, STARTUP_RULES
+from .workload.decide import POST_START_RULES, STARTUP_RULES, route_awaits_first_user
 from .workload.takeover import claims_are_retained
 
 REFUSED_POLL: Final = 60.0
 """Seconds between retries of errors that need user action. A Secret change triggers a retry immediately."""
 UNREACHABLE_POLL: Final = 5.0
+FIRST_USER_POLL: Final = 5.0
 Decision: TypeAlias = Plan | Outcome | Finalized | None
 
 
 def decide(state: InstanceState) -> Plan | Outcome | Finalized:
-    return next((result for result in _decisions(state) if result is not None), Done(after=requeue_after(state)))
+    after = FIRST_USER_POLL if route_awaits_first_user(state) else requeue_after(state)
+    return next((result for result in _decisions(state) if result is not None), Done(after=after))
 
 
 def _decisions(state: InstanceState) -> Iterator[Decision]:

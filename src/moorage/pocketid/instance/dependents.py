@@ -46,6 +46,11 @@ def dependents_of(ctx: ReconcileContext, key: Key) -> Dependents:
     return Dependents(leaving, tuple(sorted(name for name, leaves in found if not leaves)))
 
 
+def namespaces_of_dependents(ctx: ReconcileContext, key: Key) -> Iterable[str]:
+    for kind in DEPENDENT_KINDS:
+        yield from (key_of(obj).namespace for obj in ctx.cache.list(kind.resource, index=BY_INSTANCE, value=str(key)))
+
+
 def keys_for(ctx: ReconcileContext, instance: JsonObject) -> KeySecrets:
     key = key_of(instance)
     others = {

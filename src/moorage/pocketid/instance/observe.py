@@ -16,17 +16,19 @@ from moorage.pocketid.lifecycle.client_factory import (
     prune_caches,
     server_cache,
 )
+from moorage.pocketid.migrations import namespaces_to_record
 from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, RateLimited, ServerFailed, Unreachable
 from moorage.pocketid.rest.errors import InvalidResponse
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.settings import settings
+from moorage.pocketid.tenancy.namespaces import unlisted_warning
 from moorage.pocketid.tenancy.selection import home_instance, same_server
 from moorage.pocketid.types.instance import KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 
-from .dependents import dependents_of, keys_for
+from .dependents import dependents_of, keys_for, namespaces_of_dependents
 from .state import Dependents, FailureKind, InstanceState, ProbeFailure, ProbeResult
 from .workload.observe import children
 from .workload.render import address
@@ -42,44 +44,38 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         return None
 
     instance = KIND.parse(obj)
-    resync = settings().resync
-    now = ctx.now()
-    bound = dependents_of(ctx, key) if instance.metadata.deletion_timestamp else Dependents()
-    keys = keys_for(ctx, obj)
+    inherited = namespaces_to_record(obj, lambda: namespaces_of_dependents(ctx, key))
+    is_external = instance.spec.external is not None
+    deployed = None if is_external else await children(ctx, instance)
 
-    if instance.spec.external is not None:
-        fault, lookup = await _observe_server(ctx, obj)
-        size_warning = oversized_clients_warning(ctx, obj)
-        issuer_warning = await _issuer_warning(ctx, obj) if isinstance(lookup, Version) else ""
-        return InstanceState(
-            instance,
-            instance_info(obj).url,
-            fault,
-            lookup,
-            resync,
-            now,
-            None,
-            bound,
-            keys,
-            size_warning,
-            issuer_warning,
-        )
+    runs = deployed is None or rolled_out(deployed.child(instance.spec.deployment_type, instance.metadata.name))
+    fault, probe = await _observe_server(ctx, obj) if runs else ("", None)
+    responds = isinstance(probe, Version)
 
-    deployed = await children(ctx, instance)
-    runs = rolled_out(deployed.child(instance.spec.deployment_type, instance.metadata.name))
-    fault, lookup = await _observe_server(ctx, obj) if runs else ("", None)
     return InstanceState(
         instance,
-        address(instance),
+        instance_info(obj).url if is_external else address(instance),
         fault,
-        lookup,
-        resync,
-        now,
+        probe,
+        settings().resync,
+        ctx.now(),
         deployed,
-        bound,
-        keys,
-        oversized_clients_warning(ctx, obj),
+        dependents_of(ctx, key) if instance.metadata.deletion_timestamp else Dependents(),
+        keys_for(ctx, obj),
+        size_warning=oversized_clients_warning(ctx, obj),
+        issuer_warning=await _issuer_warning(ctx, obj) if responds and is_external else "",
+        inherited_namespaces=tuple(inherited),
+        namespace_warning=unlisted_warning(obj, inherited),
+        has_users=await _has_users(ctx, obj) if responds and not is_external else None,
     )
+
+
+async def _has_users(ctx: ReconcileContext, obj: JsonObject) -> bool | None:
+    client = build_client(ctx, obj)
+    try:
+        return None if isinstance(client, ClientUnavailable) else await client.has_users()
+    except PocketIDError:
+        return None
 
 
 async def _observe_server(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ProbeResult | None]:

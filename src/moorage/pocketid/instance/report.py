@@ -9,6 +9,7 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Outcome, Waiting
+from moorage.pocketid.lifecycle.report import NAMESPACES_NOT_LISTED, with_warning
 from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import KEY_SUFFIX
@@ -19,8 +20,10 @@ from moorage.runtime.spec import Event, Report
 from .health import checks_of
 from .state import InstanceState, ProbeFailure, WorkloadState
 from .workload.children import ENCRYPTION_KEY, name_of
+from .workload.decide import route_awaits_first_user
+from .workload.holds import held_change_of
 from .workload.render import route_name
-from .workload.takeover import held_identifiers, inherited_settings
+from .workload.takeover import inherited_settings
 from .workload.upgrades import default_is_held_back
 
 REASONS: Final = {
@@ -37,19 +40,32 @@ _QUIET: Final = frozenset({"Progressing"})
 """Transient reasons that emit no event."""
 EVENTS: Final = (
     "ServerAttached", "ServerDeployed", "ServerUpgraded", "EncryptionKeyHeld", "APIKeyReplaced", "TooManySteps",
-    "ObjectsLeft", "IssuerMismatch", "HTTPRouteNotAccepted",
+    "ObjectsLeft", "IssuerMismatch", "HTTPRouteNotAccepted", "AwaitingFirstUser", NAMESPACES_NOT_LISTED,
     *(reason for reason in REASONS[READY] if reason not in (*_QUIET, "Ready", "Deleting")),
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
 
 def report(state: InstanceState, outcome: Outcome) -> Report:
-    held = held_identifiers(state, state.deployed) if state.deployed else None
-    return replace(_readiness(state, outcome), checks=checks_of(state), held=held)
+    result = with_warning(_readiness(state, outcome), NAMESPACES_NOT_LISTED, state.namespace_warning)
+    result = with_warning(result, "AwaitingFirstUser", _first_user_warning(state))
+
+    held = held_change_of(state, state.deployed) if state.deployed else None
+    return replace(result, checks=checks_of(state), held=held)
+
+
+def _first_user_warning(state: InstanceState) -> str:
+    """The instance stays Ready, because its first PocketIDUser could not be created otherwise."""
+    remedy = "declare a PocketIDUser with spec.admin: true"
+    if isinstance(state.probe, Version) and route_awaits_first_user(state):
+        return f"the route waits until the server has a user, or its first visitor would become administrator: {remedy}"
+    if state.has_users is False:
+        return f"the server has no user, so anyone who reaches it can become its administrator: {remedy}"
+    return ""
 
 
 def _readiness(state: InstanceState, outcome: Outcome) -> Report:
-    status = {"url": state.url or None}
+    status: JsonObject = {"url": state.url or None, "inheritedNamespaces": list(state.inherited_namespaces)}
     if isinstance(state.probe, Version):
         status["version"] = state.probe.text
 

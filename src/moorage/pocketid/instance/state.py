@@ -156,6 +156,8 @@ class InstanceState:
         fault: why no REST client could be built.
         probe: None if the server was not contacted.
         deployed: None for an external server.
+        inherited_namespaces, namespace_warning: those that are allowed although the spec omits `allowedNamespaces`.
+        has_users: whether a deployed server has a user, or None if that is unknown.
     """
 
     instance: PocketIDInstance
@@ -169,6 +171,9 @@ class InstanceState:
     keys: KeySecrets = KeySecrets()
     size_warning: str = ""
     issuer_warning: str = ""
+    inherited_namespaces: tuple[str, ...] = ()
+    namespace_warning: str = ""
+    has_users: bool | None = None
 
     @property
     def server_is_gone(self) -> bool:

@@ -37,6 +37,7 @@ class InstanceBinding:
     obj: JsonObject | None = field(default=None, repr=False)
     info: InstanceInfo | None = None
     selection_error: str = ""
+    selection_reason: str = "InstanceSelectionError"
     previous: BoundInstance | None = None
     trusted: bool = False
     ready: bool = False
@@ -60,7 +61,7 @@ class InstanceBinding:
         return self.info is not None and self.info.retains_objects
 
     def require_selected(self, resync: float) -> Waiting | None:
-        return Waiting("InstanceSelectionError", self.selection_error, after=resync) if self.selection_error else None
+        return Waiting(self.selection_reason, self.selection_error, after=resync) if self.selection_error else None
 
     def require_ready(self, resync: float, *, keep_ready: bool) -> Waiting | None:
         """Wait for the instance. Users, groups and APIs stay Ready meanwhile; clients do not."""
@@ -100,7 +101,7 @@ def bind_instance(
         if isinstance(selection, NotSelected):
             watched = ctx.cache.reflector(INSTANCE.resource).namespace
             hint = f" (the operator watches only namespace {watched})" if watched else ""
-            return InstanceBinding(instances, selection_error=selection.why + hint)
+            return InstanceBinding(instances, selection_error=selection.why + hint, selection_reason=selection.reason)
         obj = selection.instance
         previous = selection.left
 

@@ -10,6 +10,7 @@ from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 from moorage.core import conditions
+from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.health import Verdict, health_of
 from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, is_terminating, key_of, status_of
 from moorage.core.pending_edits import without_notice
@@ -41,7 +42,7 @@ class InstanceInfo:
 
     Args:
         url: the address that the operator uses; empty until known.
-        ready: whether Ready is True for the current address. `why` is the condition's message.
+        ready: whether the server works at the current address. `why` is the condition's message.
         version: None before the first probe.
         min_spacing, last_rotated: the spacing and time of scheduled rotations.
         retains_objects: whether objects stay on the server when their resources are deleted.
@@ -191,11 +192,14 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
     url = _url(instance)
     recorded = status_is_current(instance)
     health = health_of(instance)
+    # A hold leaves the server running, and must not delay a removal of access.
+    runs_during_hold = ready is not None and ready.reason == CHANGE_HELD_BACK and health.verdict is Verdict.WORKING
+    serves = runs_during_hold or (ready is not None and ready.is_true)
     return InstanceInfo(
         key=key_of(instance),
         url=url,
         issuer=(declared_issuer(instance) or url).rstrip("/"),
-        ready=ready is not None and ready.is_true and recorded,
+        ready=serves and recorded,
         why=without_notice(ready.message) if ready is not None and recorded else "it has not been checked yet",
         version=Version.of(status["version"]) if status.get("version") else None,
         terminating=is_terminating(instance),

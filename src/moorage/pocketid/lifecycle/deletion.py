@@ -21,7 +21,7 @@ def wait_for_clients(state: ExternalResourceState[Any, Any]) -> SharedDecision:
 def may_be_unfinished(state: ExternalResourceState[Any, Any]) -> bool:
     """Whether an object may exist without an ID in the status. The binding is always recorded before a create."""
     bound = state.resource.status.instance is not None and state.binding.instance is not None
-    return bound and state.known_id is None and not (state.binding.retains_objects or state.gone or state.retains)
+    return bound and state.known_id is None and not (state.binding.retains_objects or state.gone or state.abandons)
 
 
 def check_unrecorded_create(state: ExternalResourceState[Any, Any]) -> SharedDecision:

@@ -108,6 +108,7 @@ class ExternalKind:
         noun, reason: its name in messages, and the prefix of its event reasons.
         field: the status field that holds its ID.
         name_attribute, purpose: attributes quoted in events.
+        abandoning_policy: the `deletionPolicy` that leaves the object as it is.
     """
 
     kind: Kind[Any]
@@ -117,6 +118,7 @@ class ExternalKind:
     listing: Callable[[ServerCache], Listing[Any]]
     name_attribute: str = "name"
     purpose: str = ""
+    abandoning_policy: str = "Retain"
 
 
 def with_recorded_id(state: StateT, id: str | None, external: ExternalKind) -> StateT:
@@ -206,7 +208,7 @@ def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, An
         if state.known_id != id or age(other) < (meta.creation_timestamp or "", meta.uid):
             return (
                 f"{external.kind.kind} {key_of(other)} already owns it; choose another name, or set deletionPolicy"
-                " Retain on one of the two resources and delete that one"
+                f" {external.abandoning_policy} on one of the two resources and delete that one"
             )
     return ""
 

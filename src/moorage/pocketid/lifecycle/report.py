@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, Literal
 
@@ -27,6 +28,7 @@ SHARED_EVENTS: Final = (
     "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError", "Conflict",
     "ReconcileError", "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved",
 )  # fmt: skip
+NAMESPACES_NOT_LISTED: Final = "NamespacesNotListed"
 
 
 def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condition:
@@ -53,6 +55,17 @@ def build_report(state: ExternalResourceState[Any, Any], outcome: Outcome, statu
 
     checks = checks_of(state.binding, matches=isinstance(outcome, Done))
     return Report((ready_of(state, outcome),), dict(status), tuple(events), checks)
+
+
+def with_warning(report: Report, reason: str, warning: str) -> Report:
+    """Add a warning event, and repeat it in the message of a resource that is Ready, because events expire."""
+    if not warning:
+        return report
+
+    (ready,) = report.conditions
+    if ready.is_true and warning not in ready.message:
+        ready = conditions.true(READY, ready.reason, f"{ready.message}; {warning}")
+    return replace(report, conditions=(ready,), events=(*report.events, Event("Warning", reason, warning)))
 
 
 def successor_status(state: ExternalResourceState[Any, Any]) -> dict[str, Any]:

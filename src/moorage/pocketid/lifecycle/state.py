@@ -110,6 +110,11 @@ class ExternalResourceState(Generic[R, S]):
         resource: Any = self.resource
         return bool(resource.spec.deletion_policy == "Retain")
 
+    @property
+    def abandons(self) -> bool:
+        """Whether a deletion leaves the object as it is."""
+        return self.retains
+
     def with_found(self, found: S, *events: Event) -> Self:
         return replace(self, found=found, fresh=True, lost=False, events=(*self.events, *events))
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of
+from moorage.pocketid.migrations import recorded_namespaces
 from moorage.pocketid.tenancy.selection import home_instance
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.references import AWAITED
@@ -39,11 +40,12 @@ def _instance_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     return _watched_fields(old) != _watched_fields(new)
 
 
-def _watched_fields(instance: JsonObject | None) -> tuple[InstanceInfo, Any, Any] | None:
+def _watched_fields(instance: JsonObject | None) -> tuple[InstanceInfo, Any, Any, Any] | None:
     if instance is None:
         return None
     meta = instance["metadata"]
-    return replace(instance_info(instance), last_rotated=None, why=""), meta.get("labels"), meta.get("generation")
+    info = replace(instance_info(instance), last_rotated=None, why="")
+    return info, meta.get("labels"), meta.get("generation"), recorded_namespaces(instance)
 
 
 def successor_watch(kind: Kind[Any]) -> Watch:

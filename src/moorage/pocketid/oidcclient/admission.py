@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from moorage.core import cron, names
 from moorage.core.errors import InputError
 from moorage.core.invisible import has_invisible
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.pocketid.tenancy.selection import same_instance
 from moorage.pocketid.types.client_secret import SecretKeys
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, ROTATE, SECRET_SUFFIX, PocketIDOIDCClient, Spec
@@ -25,7 +25,7 @@ from moorage.pocketid.validation import (
     one_line,
     selector,
 )
-from moorage.schema.fielderror import ErrorType, FieldError, duplicate, forbidden, invalid
+from moorage.schema.fielderror import ErrorType, FieldError, duplicate, forbidden, invalid, required
 from moorage.schema.review import Finding, Review
 
 from .sizes import excess
@@ -35,6 +35,12 @@ PRIVATE: Final = frozenset({"d", "p", "q", "dp", "dq", "qi", "oth", "k"})
 NAME_LIMIT: Final = 50
 _MEMBERS: Final = {"EC": ("crv", "x", "y"), "RSA": ("n", "e"), "OKP": ("crv", "x")}
 """Members of a public JWK: RFC 7518 6.2, 6.3; RFC 8037 2."""
+_DEFAULT_LINES: Final = {
+    "subject": "subject: <the client ID>",
+    "audience": "audience: <Pocket-ID's URL>",
+    "jwks": "jwks: <issuer>/.well-known/jwks.json",
+    "publicKeys": "jwks: <issuer>/.well-known/jwks.json",
+}
 _KEY_LIMIT: Final = 253
 _ORDINARY_ID: Final = re.compile(r"[A-Za-z0-9._-]+")
 
@@ -289,6 +295,27 @@ def identities(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]
                 yield from _jwk_warnings(path, entry.value)
 
 
+def lost_identity_lines(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
+    """Reject an edit that only omits fields of a federated identity, because their defaults trust other assertions."""
+    if review.old is None:
+        return
+    before = [_stated(item) for item in review.old["spec"].get("federatedIdentities") or ()]
+    after = [_stated(item.to_wire()) for item in client.spec.federated_identities or ()]
+    removed = [item for item in before if item not in after]
+
+    for index, identity in enumerate(after):
+        original = next((item for item in removed if identity.items() < item.items()), None)
+        if original is None or identity in before:
+            continue
+        for field in sorted(original.keys() - identity.keys()):
+            detail = f"a lost line would trust other assertions; to use the default, declare {_DEFAULT_LINES[field]}"
+            yield required(f"spec.federatedIdentities[{index}].{field}", detail)
+
+
+def _stated(identity: JsonObject) -> JsonObject:
+    return {field: identity[field] for field in ("issuer", *_DEFAULT_LINES) if identity.get(field)}
+
+
 def _jwk_warnings(path: str, key: Mapping[str, Any]) -> Iterator[str]:
     if not key.get("kid"):
         yield f"{path}: Pocket-ID requires a kid in every key: the server will refuse it"
@@ -327,6 +354,13 @@ def requests(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
     if why := ignored_request(mode_of(client)):
         yield f"metadata.annotations[{ROTATE}]: has no effect while {why}"
+
+
+def emptied_groups(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
+    """Warn about `[]` in place of a list, which is also what a tool leaves after removing the last entry."""
+    had_groups = review.old is not None and value_at(review.old, "spec", "allowedUserGroups")
+    if had_groups and client.spec.allowed_user_groups == ():
+        yield "spec.allowedUserGroups: [] opens the client to all users; to admit nobody, omit the field"
 
 
 def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
@@ -374,8 +408,10 @@ CHECKS: Final[tuple[Check[PocketIDOIDCClient], ...]] = (
     secret,
     rotation,
     identities,
+    lost_identity_lines,
     boolean_annotations(REGENERATE, REFRESH, ALLOW_WEAKER),
     requests,
+    emptied_groups,
     selector,
     siblings,
 )

@@ -67,7 +67,9 @@ def _read(obj: JsonObject) -> object:
     meta = obj["metadata"]
     status = status_of(obj)
     result = [(item["type"], item["status"], item.get("reason")) for item in status.get("conditions") or ()]
-    ids = tuple(status.get(name) for name in ("groupID", "apiID", "resource", "permissions", "instance"))
+    ids = tuple(
+        status.get(name) for name in ("groupID", "apiID", "resource", "permissions", "instance", "inheritedNamespaces")
+    )
     return meta.get("generation"), meta.get("deletionTimestamp"), ids, result
 
 

@@ -13,7 +13,7 @@ from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
 from moorage.pocketid.lifecycle.client_factory import InstanceInfo, data_text, protected_secret_error
 from moorage.pocketid.rest.client import Access
-from moorage.pocketid.tenancy.namespaces import admits
+from moorage.pocketid.tenancy.namespaces import admits, allowing_line
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.client_access import ApiAccess
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
@@ -93,13 +93,14 @@ def _apis(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key,
             faults.append(Fault("APIAccessReconcileError", f"PocketIDAPI {key} {ctx.cache.absence(API.resource, key)}"))
             continue
         found = _desired_grant(key, api, entry, state.instance)
-        if not admits(api, state.key.namespace):
-            disallowed.add(status_of(api).get("apiID") or "")
+        api_id = status_of(api).get("apiID") or ""
+        if not admits(api, state.key.namespace, is_in_use=api_id in (client.status.managed_apis or ())):
+            disallowed.add(api_id)
             reason = (
-                f"PocketIDAPI {key} does not allow clients from namespace {state.key.namespace}: see its"
-                " spec.allowedNamespaces"
+                f"PocketIDAPI {key} does not allow clients from namespace {state.key.namespace}; its owner can"
+                f" declare spec.{allowing_line(api, state.key.namespace)}"
             )
-            found = Fault("APIAccessReconcileError", reason)
+            found = Fault("NotPermitted", reason)
         if isinstance(found, Fault):
             faults.append(found)
             continue

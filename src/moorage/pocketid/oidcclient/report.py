@@ -29,6 +29,7 @@ from .plans import Part, SetGrant, Side
 from .registration.adoption import weakened_settings
 from .registration.authorization import adopts, denial_reason
 from .registration.moves import move_destination, orphaned
+from .registration.restrictions import consent_of, restrictions_of
 from .sizes import excess
 from .state import Absent, ClientState, Found
 
@@ -38,7 +39,7 @@ REASONS: Final = {
         "APIClientError", "Conflict", "NotPermitted", "Creating", "Opening", "MetadataRefreshError", "GetError",
         "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion", "ReconcileError",
         "SCIMReconcileError", "APIAccessReconcileError", "ClientSecretSyncError", "SecretReconcileError",
-        "ForeignSecret", "TooManySteps", "Deleting", "AdoptionBlocked", "OpeningHeldBack",
+        "ForeignSecret", "TooManySteps", "Deleting", "AdoptionBlocked", "OpeningHeldBack", "RestrictionKept",
     )
 }  # fmt: skip
 """Condition reasons, for the generated reference."""
@@ -50,7 +51,7 @@ EVENTS: Final = (
     "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
     "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")),
     "UserGroupNotFound", "UnsupportedVersion", "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps",
-    "AdoptionBlocked", "OpeningHeldBack", "NoCallbackURL",
+    "AdoptionBlocked", "OpeningHeldBack", "NoCallbackURL", "RestrictionKept",
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
@@ -171,7 +172,8 @@ def _status(state: ClientState, *, lasting: bool) -> JsonObject:
         }
     match state.lookup:
         case Found(client):
-            return {**_bound(state), **_client(client), **_secrets(state, client), **_features(state)}
+            registration = {**_bound(state), **_client(client), **_restrictions(state, client)}
+            return {**registration, **_secrets(state, client), **_features(state)}
         case Absent(lost):
             kept = ("clientID", "clientSecretSourceVersion", "clientSecret")
             forgotten = dict.fromkeys(kept) if lost or state.moved else {}
@@ -223,15 +225,29 @@ def _client(client: Client) -> JsonObject:
         "clientType": "cimd" if client.client_type == CIMD else "standard",
         "callbackUrls": raw.get("callbackURLs") or None,
         "logoutCallbackUrls": raw.get("logoutCallbackURLs") or None,
-        "allowedUserGroupIDs": _groups(client),
         "pkceSupported": True if client.pkce_supported else None,
     }
 
 
-def _groups(client: Client) -> list[str] | None:
-    if client.group_ids is None and client.is_group_restricted:
-        return None
-    return sorted(client.group_ids or ()) or None
+def _restrictions(state: ClientState, client: Client) -> JsonObject:
+    stated = consent_of(state).to_record(
+        restrictions_of(state, client), expects_late_request=state.expects_late_request
+    )
+    return {**_groups(state, client), "statedDefaults": stated}
+
+
+def _groups(state: ClientState, client: Client) -> JsonObject:
+    """Record the groups that a later removal revokes. Those of a restriction made in Pocket-ID are not among them."""
+    groups = state.groups
+    present = client.group_ids or frozenset()
+
+    if groups.revoked and client.is_group_restricted:
+        if groups.revoked & present or state.expects_late_request:
+            return {}  # the revocation is not final yet
+        return {"allowedUserGroupIDs": None, "groupsVanished": True}
+
+    is_unmanaged = groups.revoked or groups.restricted is False
+    return {"allowedUserGroupIDs": None if is_unmanaged else sorted(present) or None}
 
 
 def _secrets(state: ClientState, client: Client) -> JsonObject:

@@ -128,9 +128,10 @@ class Groups:
         faults: references that do not resolve.
         unready: referenced groups that are not Ready. They still count.
         pending: groups that list the client but do not exist on the server yet.
-        vanished: every group that listed the client is gone.
+        vanished: every group that listed the client is gone, or has lost its access.
+        revoked: the client's last groups, which no manifest declares any more. It stays restricted without them.
         hold: why the removal of the last group may be a mistake, and how to go on.
-        opens_in: seconds until the restriction is lifted after the last group was removed.
+        opens_in: seconds until `allowedUserGroups: []` lifts the restriction, after the last group was removed.
     """
 
     ids: tuple[str, ...] = ()
@@ -139,6 +140,7 @@ class Groups:
     pending: tuple[str, ...] = ()
     listed_by: tuple[str, ...] = ()
     vanished: bool = False
+    revoked: frozenset[str] = frozenset()
     hold: str = ""
     opens_in: float = 0.0
     references: References = field(default_factory=dict)
@@ -150,10 +152,12 @@ class Groups:
             return None
         if self.ids:
             return True
-        return None if self.pending or self.vanished or self.hold or self.opens_in else False
+        return None if self.pending or self.vanished or self.revoked or self.hold or self.opens_in else False
 
     def desired_for(self, client: Client) -> frozenset[str] | None:
         """The groups that the client should have, or None to leave them unchanged."""
+        if self.revoked and client.group_ids is not None and client.is_group_restricted:
+            return client.group_ids - self.revoked
         if not self.faults:
             return frozenset(self.ids) or None
 

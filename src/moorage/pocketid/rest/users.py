@@ -47,6 +47,16 @@ class Users(Caller):
         """Replace a user, resetting omitted fields. Raise `Forbidden` for an LDAP user."""
         return user_of(await self.request_json(Call("update_user", "PUT", _user(id), body=write)))
 
+    async def has_users(self) -> bool:
+        """Whether the server has a user. Until then, it lets anyone sign up as its administrator."""
+        try:
+            await self.request_json(Call("check_initial_setup", "GET", "/api/signup/setup"))
+        except InvalidResponse as error:
+            if error.reason == "setup_not_available":
+                return True
+            raise
+        return False
+
     async def verifies_all_emails(self) -> bool:
         """Whether the server is configured to treat every email address as verified. False if the key may not ask."""
         call = Call("get_application_configuration", "GET", "/api/application-configuration/all")

@@ -14,7 +14,7 @@ from moorage.core.selectors import from_wire
 from moorage.pocketid.types.references import BoundInstance, LabelSelector
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
-from .namespaces import admits, trusts
+from .namespaces import admits, allowing_line, trusts
 
 _LISTED: Final = 8
 _UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
@@ -38,6 +38,7 @@ class NotSelected:
     """Zero or several instances match. `why` is a stable condition message."""
 
     why: str
+    reason: str = "InstanceSelectionError"
 
 
 Selection: TypeAlias = Selected | NotSelected
@@ -52,14 +53,17 @@ def select(
     """
     everything = sorted(instances, key=key_of)
     matching = _matching({} if selector is None else selector.to_wire(), everything)
-    open_to_us = _prefer_active([item for item in matching if admits(item, namespace)])
+    home = bound_instance(bound, matching)
+    open_to_us = _prefer_active([item for item in matching if admits(item, namespace, is_in_use=item is home)])
     if (stays := bound_instance(bound, open_to_us)) is not None:
         return Selected(stays)
     if len(open_to_us) == 1:
         return Selected(open_to_us[0], bound)
     if len(open_to_us) > 1:
         return NotSelected(_many(selector, open_to_us))
-    return NotSelected(_none(selector, namespace, everything, matching))
+    if matching:
+        return NotSelected(_not_allowed(namespace, matching), "NotPermitted")
+    return NotSelected(_none(selector, everything))
 
 
 def _matching(selector: JsonObject, instances: Iterable[JsonObject]) -> list[JsonObject]:
@@ -131,9 +135,13 @@ def applies_to(obj: JsonObject, instance: JsonObject | None) -> bool:
     Otherwise a disallowed namespace could restrict clients or block deletions. A resource that is still moving counts,
     so that uncertainty never opens a client.
     """
-    if instance is None or not admits(instance, obj["metadata"]["namespace"]):
+    if instance is None:
         return False
-    return bound_key(obj) == key_of(instance) or bool(_matching(obj["spec"].get("instanceSelector") or {}, [instance]))
+
+    belongs = bound_key(obj) == key_of(instance)
+    if not admits(instance, obj["metadata"]["namespace"], is_in_use=belongs):
+        return False
+    return belongs or bool(_matching(obj["spec"].get("instanceSelector") or {}, [instance]))
 
 
 def same_server(instance: JsonObject, other_instance: JsonObject, *ids: str) -> bool:
@@ -234,16 +242,16 @@ def _many(selector: LabelSelector | None, found: Sequence[JsonObject]) -> str:
     )
 
 
-def _none(
-    selector: LabelSelector | None, namespace: str, everything: Sequence[JsonObject], matching: Sequence[JsonObject]
-) -> str:
+def _not_allowed(namespace: str, matching: Sequence[JsonObject]) -> str:
+    remedy = f"add {namespace} to spec.allowedNamespaces of the right one"
+    if len(matching) == 1:
+        remedy = f"its owner can declare spec.{allowing_line(matching[0], namespace)}"
+    return f"no matching PocketIDInstance allows namespace {namespace}: {_listed(matching)}; {remedy}"
+
+
+def _none(selector: LabelSelector | None, everything: Sequence[JsonObject]) -> str:
     if not everything:
         return "there is no PocketIDInstance in any namespace; create one"
-    if matching:
-        return (
-            f"no matching PocketIDInstance allows namespace {namespace}: {_listed(matching)}; add {namespace} to"
-            " spec.allowedNamespaces of the right one"
-        )
     return f"instanceSelector {_shown(selector)} matches no PocketIDInstance; there are: {_listed(everything)}"
 
 

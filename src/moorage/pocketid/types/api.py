@@ -11,15 +11,16 @@ from moorage.schema.status import HEALTH_COLUMN
 
 from .references import (
     AGE_COLUMN,
+    ALLOWED_NAMESPACE,
     CATEGORIES,
     GROUP,
-    NAMESPACE,
     PERMISSION_KEY,
     READY_COLUMN,
     REASON_COLUMN,
     VERSION,
     BoundStatus,
     LabelSelector,
+    inherited_namespaces_field,
     namespaces,
     policy_field,
     selector_field,
@@ -75,13 +76,12 @@ class Spec(Model):
     cimd_access: bool | None = field(
         None, doc="Whether every client with a metadata document may use the API; absent leaves it as it is."
     )
-    allowed_namespaces: tuple[Annotated[str, NAMESPACE], ...] | None = namespaces(
-        "Other namespaces whose clients may be granted access. Unset allows every namespace that the instance"
-        " allows; [] allows only the API's own. When set, grants to all other clients are revoked, including"
-        " manual ones."
+    allowed_namespaces: tuple[Annotated[str, ALLOWED_NAMESPACE], ...] | None = namespaces(
+        'Other namespaces whose clients may be granted access, or "*" for all. Default: none. A list without "*"'
+        " also revokes the grants that were made in Pocket-ID to any other client."
     )
     instance_selector: LabelSelector | None = selector_field()
-    deletion_policy: Literal["Delete", "Retain"] = policy_field("Delete")
+    deletion_policy: Literal["Delete", "Retain"] = policy_field()
 
 
 class PermissionStatus(Model):
@@ -101,6 +101,7 @@ class Status(BoundStatus):
         alias="awaitedID",
         doc="ID of the API that this resource takes over when its current owner is deleted.",
     )
+    inherited_namespaces: tuple[str, ...] | None = inherited_namespaces_field()
     api_id: str | None = field(None, alias="apiID", doc="ID in Pocket-ID.")
     name: str | None = field(None, doc="Name in Pocket-ID.")
     resource: str | None = field(None, doc="Audience as Pocket-ID holds it.")

@@ -14,6 +14,7 @@ from .references import (
     ObjectName,
     SecretKey,
     namespace_name,
+    restriction_field,
 )
 
 PERMISSION: Any = field(doc="Key of a permission.", min_length=1, max_length=255, pattern=PERMISSION_KEY)
@@ -65,7 +66,7 @@ class FederatedIdentity(Model):
     public_keys: tuple[PublicKey, ...] | None = field(
         None, doc="Keys of the issuer, in place of an address.", max_items=64, list_type="atomic"
     )
-    replay_protection: bool = field(False, doc="Whether an assertion needs a `jti` and may be used once.")
+    replay_protection: bool = restriction_field(False, "Whether an assertion needs a `jti` and may be used once.")
 
 
 class GroupRef(Model):

@@ -6,7 +6,7 @@ from typing import Literal
 
 from moorage.schema.model import Model, field
 
-from .references import BoundInstance, BoundStatus
+from .references import BoundInstance, BoundStatus, stated_defaults_field
 
 
 class MoveRecord(Model):
@@ -84,13 +84,17 @@ class Status(BoundStatus):
         None, doc="Redirect URIs after a logout in Pocket-ID.", list_type="atomic"
     )
     allowed_user_group_ids: tuple[str, ...] | None = field(
-        None, alias="allowedUserGroupIDs", doc="IDs of the groups that may use it.", list_type="atomic"
+        None,
+        alias="allowedUserGroupIDs",
+        doc="IDs of the groups that may use it, unless the restriction was made in Pocket-ID.",
+        list_type="atomic",
     )
     groups_vanished: bool | None = field(
         None,
-        doc="True while every PocketIDUserGroup that listed the client is gone:"
-        " it stays restricted until one lists it again, or spec.allowedUserGroups says who may use it.",
+        doc="True if the client has lost its last group."
+        " It stays restricted until a group lists it again, or spec.allowedUserGroups says who may use it.",
     )
+    stated_defaults: tuple[str, ...] | None = stated_defaults_field()
     resolved_references: dict[str, str] | None = field(
         None,
         doc="The ID that each entry of allowedUserGroups and apiAccess last resolved to. An entry that stops"

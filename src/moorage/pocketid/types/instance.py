@@ -20,6 +20,7 @@ from . import instance_deployment as deployed
 from .instance_deployment import Env
 from .references import (
     AGE_COLUMN,
+    ALLOWED_NAMESPACE,
     CATEGORIES,
     DURATION,
     GROUP,
@@ -28,6 +29,7 @@ from .references import (
     REASON_COLUMN,
     VERSION,
     SecretKey,
+    inherited_namespaces_field,
     namespaces,
     observed_generation_field,
 )
@@ -116,8 +118,8 @@ class Spec(Model):
         doc="What happens to a deployed server's volume and encryption key when this resource is deleted: Retain"
         " keeps them for an instance of the same name, Delete deletes them.",
     )
-    allowed_namespaces: tuple[Annotated[str, NAMESPACE], ...] | None = namespaces(
-        "Other namespaces that may use the instance. Unset allows all; [] allows only the instance's own."
+    allowed_namespaces: tuple[Annotated[str, ALLOWED_NAMESPACE], ...] | None = namespaces(
+        'Other namespaces that may use the instance, or "*" for all. Default: those in adminNamespaces.'
     )
     admin_namespaces: tuple[Annotated[str, NAMESPACE], ...] | None = namespaces(
         "Other namespaces that may create administrators, adopt existing objects, and grant groups access to"
@@ -276,6 +278,7 @@ class Status(Model):
         " the pod keeps these IDs unless podSecurityContext sets them.",
         list_type="atomic",
     )
+    inherited_namespaces: tuple[str, ...] | None = inherited_namespaces_field()
     route_name: str | None = field(None, doc="The HTTPRoute of a deployed server.")
     last_rotated_client_secret: str | None = field(
         None, doc="When any client last rotated its secret on schedule.", format="date-time"

@@ -152,7 +152,9 @@ class Smtp(Model):
     user: Annotated[str | None, Env("SMTP_USER")] = field(None, doc="Name to log in with.", max_length=320)
     password: Annotated[Sensitive | None, Env("SMTP_PASSWORD")] = field(None, doc="Password to log in with.")
     tls: Annotated[Literal["none", "starttls", "tls"], Env("SMTP_TLS")] = field(
-        "none", doc="How the connection is secured."
+        "starttls",
+        doc="How the connection is secured: starttls by default, tls for port 465, or none.",
+        default_in_schema=False,
     )
     skip_cert_verify: Annotated[bool, Env("SMTP_SKIP_CERT_VERIFY")] = field(
         False, doc="Skips certificate verification."
@@ -324,7 +326,9 @@ class Ui(Model):
         None, doc="Session length in minutes. userManagement.sessionDuration takes priority.", minimum=1, format="int64"
     )
     config_disabled: Annotated[bool, Env("UI_CONFIG_DISABLED")] = field(
-        True, doc="Disables the settings page, so that settings come only from this resource."
+        True,
+        doc="Disables the settings page, so that settings come only from this resource; default: true.",
+        default_in_schema=False,
     )
 
 
@@ -338,7 +342,7 @@ class UserManagement(Model):
         True, doc="Whether every user needs a email address."
     )
     allow_own_account_edit: Annotated[bool, Env("ALLOW_OWN_ACCOUNT_EDIT")] = field(
-        True, doc="Whether users may change their own data."
+        True, doc="Whether users may change their own data; default: true.", default_in_schema=False
     )
     allow_user_signups: Annotated[Literal["disabled", "withToken", "open"], Env("ALLOW_USER_SIGNUPS")] = field(
         "disabled", doc="Who may sign up."

@@ -23,6 +23,7 @@ from .references import (
     SecretKey,
     policy_field,
     reads,
+    restriction_field,
     selector_field,
     within,
 )
@@ -66,7 +67,7 @@ _DOCUMENT_RULES: Final = (
     _owned_by_document("backchannelLogoutUrl", "has(self.backchannelLogoutUrl)"),
     _owned_by_document("federatedIdentities", _full("federatedIdentities")),
     _owned_by_document("isPublic", "self.isPublic"),
-    _owned_by_document("pkceEnabled", "self.pkceEnabled"),
+    _owned_by_document("pkceEnabled", "has(self.pkceEnabled) && self.pkceEnabled"),
     Rule(
         f"!{_DOCUMENT} || !has(self.clientSecretRef)",
         "a client with a metadata document has no secret: clientSecretRef cannot be set",
@@ -179,23 +180,27 @@ class Spec(Model):
     )
     logo: Logo | None = field(None, doc="Logos by URL.")
     is_public: bool = field(False, doc="Whether the client has no secret.")
-    pkce_enabled: bool = field(False, doc="Whether PKCE is required; Pocket-ID requires it of a public client.")
-    requires_reauthentication: bool = field(False, doc="Whether each login asks for the passkey again.")
-    requires_pushed_authorization_requests: bool = field(
-        False, doc="Whether authorization requests must be pushed (PAR)."
+    pkce_enabled: bool = restriction_field(False, "Whether PKCE is required; Pocket-ID requires it of a public client.")
+    requires_reauthentication: bool = restriction_field(False, "Whether each login asks for the passkey again.")
+    requires_pushed_authorization_requests: bool = restriction_field(
+        False, "Whether authorization requests must be pushed (PAR)."
     )
     skip_consent: bool = field(False, doc="Skips the consent screen.")
-    access_token_duration_minutes: int = field(
-        60, doc="Access token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
+    access_token_duration_minutes: int = restriction_field(
+        60, "Access token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
     )
-    refresh_token_duration_minutes: int = field(
-        43200, doc="Refresh token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
+    refresh_token_duration_minutes: int = restriction_field(
+        43200, "Refresh token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
     )
     federated_identities: tuple[FederatedIdentity, ...] | None = field(
         None, doc="Workloads that authenticate as this client without a secret.", max_items=32, list_type="atomic"
     )
     allowed_user_groups: tuple[GroupRef, ...] | None = field(
-        None, doc="Restricts the client to members of these groups.", max_items=256, list_type="atomic"
+        None,
+        doc="Restricts the client to members of these groups, and of those that list it. [] opens it to all users"
+        " while no group lists it. Omitting the field never opens a restricted client.",
+        max_items=256,
+        list_type="atomic",
     )
     api_access: tuple[ApiAccess, ...] | None = field(
         None,
@@ -220,7 +225,7 @@ class Spec(Model):
         example="24h",
         rules=within("0s", "168h"),
     )
-    deletion_policy: Literal["Delete", "Retain"] = policy_field("Delete")
+    deletion_policy: Literal["Delete", "Retain"] = policy_field()
 
     @property
     def credentials(self) -> CredentialsSecret:

@@ -11,7 +11,7 @@ from moorage.schema.status import HealthStatus, health_field, last_handled_field
 GROUP: Final = "pocketid.internal"
 VERSION: Final = "v1alpha1"
 ALLOW_WEAKER: Final = f"{GROUP}/allow-weaker-settings"
-"""Annotation; "true" lets the first adoption relax the security settings of an existing client or user."""
+"""Annotation; "true" lets the spec's defaults lift the restrictions that a client or user has in Pocket-ID."""
 REPLACING: Final = "true, replacing "
 """Prefix of an accepted regeneration request."""
 AWAITED: Final = "awaitedID"
@@ -41,6 +41,19 @@ def object_name(doc: str, **more: Any) -> Any:
 
 
 NAMESPACE: Final[Any] = field(doc="Name of a namespace.", min_length=1, max_length=63, pattern=LABEL)
+ALL_NAMESPACES: Final = "*"
+ALLOWED_NAMESPACE: Final[Any] = field(
+    doc='Name of a namespace, or "*" for all.', min_length=1, max_length=63, pattern=rf"^\*$|{LABEL}"
+)
+
+
+def inherited_namespaces_field() -> Any:
+    return field(
+        None,
+        doc="Namespaces that were already using it while spec.allowedNamespaces was omitted. They stay allowed until"
+        " that field is set.",
+        list_type="atomic",
+    )
 
 
 def namespace_name(doc: str) -> Any:
@@ -137,11 +150,26 @@ def selector_field() -> Any:
     )
 
 
-def policy_field(default: Literal["Delete", "Retain"]) -> Any:
+def policy_field() -> Any:
     return field(
-        default,
+        "Delete",
         doc="What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain"
         " leaves it there.",
+    )
+
+
+def restriction_field(default: bool | int, doc: str, **bounds: Any) -> Any:
+    """Declare a setting whose omission lifts no restriction. The API server must therefore not fill it in."""
+    return field(
+        default, doc=f"{doc} If omitted, a stricter value in Pocket-ID stays.", default_in_schema=False, **bounds
+    )
+
+
+def stated_defaults_field() -> Any:
+    return field(
+        None,
+        doc="Security settings whose default the spec states. Such a line lifts a restriction only when it is written.",
+        list_type="atomic",
     )
 
 

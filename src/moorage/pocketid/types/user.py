@@ -23,13 +23,16 @@ from .references import (
     SecretKey,
     SecretName,
     object_name,
-    policy_field,
+    restriction_field,
     selector_field,
+    stated_defaults_field,
 )
 
 FINALIZER: Final = f"{GROUP}/user-finalizer"
 DELETE: Final = f"{GROUP}/delete-from-pocket-id"
 """Annotation; "true" deletes the user with the resource, whatever deletionPolicy says."""
+ADOPT: Final = f"{GROUP}/adopt-user"
+"""Annotation; "true" lets the resource take over an existing user with its username or email address."""
 DATA_SUFFIX: Final = "-user-data"
 UUID: Final = r"^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$"
 
@@ -99,7 +102,7 @@ class Spec(Model):
     user_id: str | None = field(
         None,
         alias="userID",
-        doc="User ID in Pocket-ID, a lowercase UUID; generated if unset. Immutable.",
+        doc="User ID in Pocket-ID, a lowercase UUID; generated if unset. It adopts an existing user. Immutable.",
         max_length=36,
         pattern=UUID,
     )
@@ -114,7 +117,7 @@ class Spec(Model):
         " unset here.",
     )
     admin: bool = field(False, doc="Whether the user administers Pocket-ID.")
-    disabled: bool = field(False, doc="Whether the user may not log in.")
+    disabled: bool = restriction_field(False, "Whether the user may not log in.")
     locale: str | None = field(None, doc="Language, such as en or de.", min_length=2, max_length=35)
     custom_claims: tuple[Claim, ...] | None = field(
         None,
@@ -131,7 +134,12 @@ class Spec(Model):
         list_map_keys=("name",),
     )
     instance_selector: LabelSelector | None = selector_field()
-    deletion_policy: Literal["Delete", "Retain"] = policy_field("Retain")
+    deletion_policy: Literal["Delete", "Retain", "Orphan"] = field(
+        "Retain",
+        doc="What happens to the user when this resource is deleted. Retain disables a user whom Moorage created, until"
+        " the resource returns, and only releases an adopted one. Orphan leaves the user able to log in. Delete"
+        " deletes the user and their passkeys.",
+    )
 
 
 class ApiKeyStatus(Model):
@@ -150,6 +158,10 @@ class Status(BoundStatus):
     """Observed state, written only by the controller."""
 
     user_id: str | None = field(None, alias="userID", doc="ID in Pocket-ID.")
+    created_user_id: str | None = field(
+        None, alias="createdUserID", doc="ID of the user that Moorage created for this resource. Any other is adopted."
+    )
+    stated_defaults: tuple[str, ...] | None = stated_defaults_field()
     username: str | None = field(None, doc="Name that the user logs in with.")
     is_admin: bool | None = field(None, doc="Whether the user administers Pocket-ID.")
     disabled: bool | None = field(None, doc="Whether the user may not log in.")

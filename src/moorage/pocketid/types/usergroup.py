@@ -67,7 +67,7 @@ class Spec(Model):
         list_type="atomic",
     )
     instance_selector: LabelSelector | None = selector_field()
-    deletion_policy: Literal["Delete", "Retain"] = policy_field("Delete")
+    deletion_policy: Literal["Delete", "Retain"] = policy_field()
 
 
 class Status(BoundStatus):

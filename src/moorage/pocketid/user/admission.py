@@ -10,7 +10,7 @@ from typing import Final
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.references import ALLOW_WEAKER
-from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, KIND, PocketIDUser
+from moorage.pocketid.types.user import ADOPT, DATA_SUFFIX, DELETE, KIND, PocketIDUser
 from moorage.pocketid.validation import (
     Check,
     admission,
@@ -23,6 +23,8 @@ from moorage.pocketid.validation import (
 )
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Finding, Review
+
+from .retention import MARKS
 
 _USERNAME: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.@-]*[A-Za-z0-9])?")
 
@@ -84,6 +86,12 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
             )
 
 
+def reserved_claims(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
+    for index, claim in enumerate(user.spec.custom_claims or ()):
+        if claim.key in MARKS:
+            yield invalid(f"spec.customClaims[{index}].key", claim.key, "is set by the operator; leave it out")
+
+
 def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     """Reject a second resource with the same user ID or username."""
     for other in same_instance_siblings(review):
@@ -121,7 +129,8 @@ def _username(obj: JsonObject) -> str | None:
 CHECKS: Final[tuple[Check[PocketIDUser], ...]] = (
     secrets,
     server_limits,
-    boolean_annotations(DELETE, ALLOW_WEAKER),
+    reserved_claims,
+    boolean_annotations(DELETE, ALLOW_WEAKER, ADOPT),
     selector,
     siblings,
     edits,

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from moorage.pocketid.tenancy.authorization import adoption_remedies, deny_if_untrusted, ownership_marker
 from moorage.pocketid.types.references import ALLOW_WEAKER
+from moorage.pocketid.types.user import ADOPT
 
+from .retention import without_marks
 from .state import UserState
 
 
@@ -27,12 +29,22 @@ def denial_reason(state: UserState) -> str:
 
 
 def was_created_here(state: UserState) -> bool:
-    """Whether the user has the derived ID or the ownership marker. A declared ID proves nothing."""
+    """Whether the user has the derived ID, the ownership marker or a deletion's mark. A declared ID proves nothing."""
     user = state.found
     if user is None:
         return False
     derived = state.resource.spec.user_id is None and user.id == state.desired_id
-    return derived or user.display_name == ownership_marker(state)
+    return derived or user.display_name == ownership_marker(state) or state.own_mark is not None
+
+
+def is_namesake(state: UserState) -> bool:
+    """Whether the user only shares a username or email address with a resource that has not asked to adopt them."""
+    user = state.found
+    resource = state.resource
+    if user is None or state.created or was_created_here(state):
+        return False
+    is_named_by_id = user.id in (resource.spec.user_id, resource.status.user_id)
+    return not is_named_by_id and resource.metadata.annotations.get(ADOPT) != "true"
 
 
 def weakened_settings(state: UserState) -> list[str]:
@@ -45,10 +57,7 @@ def weakened_settings(state: UserState) -> list[str]:
         return []
     if (resource.metadata.annotations or {}).get(ALLOW_WEAKER) == "true":
         return []
-    settings = []
-    # The API server fills in defaults, so `disabled: false` counts as omitted. Directory users are never enabled here.
-    if user.disabled and not resource.spec.disabled and not user.ldap_id:
-        settings.append("spec.disabled: true")
-    if user.claims and resource.spec.custom_claims is None:
+    settings = [item.keeping_line for item in state.restrictions]
+    if without_marks(user.claims) and resource.spec.custom_claims is None:
         settings.append("spec.customClaims: the claims set now")
     return settings

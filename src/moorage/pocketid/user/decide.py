@@ -31,12 +31,13 @@ from moorage.pocketid.lifecycle.rules import (
 )
 from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, nfc
+from moorage.pocketid.restrictions import RESTRICTION_KEPT
 from moorage.pocketid.types.references import ALLOW_WEAKER
-from moorage.pocketid.types.user import DELETE
+from moorage.pocketid.types.user import ADOPT
 from moorage.runtime.ownership import name_conflict_advice
 from moorage.runtime.spec import Event, Finalized
 
-from .authorization import denial_reason, weakened_settings
+from .authorization import denial_reason, is_namesake, weakened_settings
 from .decide_keys import (
     clear_deleted_user_keys,
     create_keys,
@@ -48,6 +49,7 @@ from .decide_keys import (
     store_new_keys,
 )
 from .keys import encoded
+from .retention import new_mark, without_marks
 from .state import Create, CreateLink, Plan, SetClaims, Update, UserState, WriteData
 
 LINK_LIFE: Final = timedelta(minutes=60)
@@ -98,6 +100,17 @@ def secrets_are_ours(state: UserState) -> Decision[Plan]:
     )
 
 
+def adoption_is_requested(state: UserState) -> Decision[Plan]:
+    """Leave a namesake alone. They would keep their passkeys, and get the access that the spec gives someone else."""
+    if state.found is None or not is_namesake(state):
+        return None
+    message = (
+        f"user {state.found.username!r} (id {state.found.id}) already has this username or email address. If that is"
+        f' the same person, adopt the account with annotation {ADOPT}: "true". Otherwise choose another one'
+    )
+    return Waiting("AdoptionBlocked", message, after=state.resync)
+
+
 def adoption_weakens_nothing(state: UserState) -> Decision[Plan]:
     """Leave an existing user untouched until the spec covers their disabled state and claims."""
     settings = weakened_settings(state)
@@ -110,12 +123,28 @@ def adoption_weakens_nothing(state: UserState) -> Decision[Plan]:
     return Waiting("AdoptionBlocked", message, after=state.resync)
 
 
-def record_link_expiry(state: UserState) -> Decision[Plan]:
-    """Record the expiry before creating the user, so that the link is still created after a crash."""
+def record_creation(state: UserState) -> Decision[Plan]:
+    """Record the ID and the link's expiry before creating the user, so that a crash loses neither."""
     if state.found is not None or state.link_until is not None:
         return None
     end = format_timestamp(state.now + LINK_LIFE)
-    return PatchStatus((("oneTimeLoginExpiresAt", end),), "the new user needs a login link")
+    return PatchStatus(
+        (("createdUserID", state.desired_id), ("oneTimeLoginExpiresAt", end)), "the user is created next"
+    )
+
+
+def record_return(state: UserState) -> Decision[Plan]:
+    """Record that Moorage created a retained user, before their mark is removed."""
+    if state.found is None or state.own_mark is None or state.resource.status.created_user_id == state.found.id:
+        return None
+    return PatchStatus((("createdUserID", state.found.id),), "the resource has returned")
+
+
+def record_disabling(state: UserState) -> Decision[Plan]:
+    """Forget `disabled: false` before the user is disabled, so that a revert enables them even after a crash."""
+    if state.resource.spec.disabled and state.resource.status.stated_defaults:
+        return PatchStatus((("statedDefaults", []),), "the user is disabled next")
+    return None
 
 
 def user_exists(state: UserState) -> Decision[Plan]:
@@ -177,6 +206,11 @@ def directory_agrees(state: UserState) -> Decision[Plan]:
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
 
 
+def report_kept_restrictions(state: UserState) -> Decision[Plan]:
+    kept = state.consent.kept(state.restrictions)
+    return Waiting(RESTRICTION_KEPT, state.consent.message(kept), after=state.resync) if kept else None
+
+
 RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     instance_is_selected,
     instance_is_ready,
@@ -189,15 +223,18 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     revoke_promoted_user_keys,
     authorized(denial_reason),
     secrets_are_ours,
+    adoption_is_requested,
     adoption_weakens_nothing,
     record_binding("userID", "oneTimeLoginExpiresAt"),
     clear_deleted_user_keys,
-    record_link_expiry,
+    record_creation,
+    record_return,
     user_exists,
     record_ownership,
     inherited_keys_are_recorded,
     store_new_keys,
     revoke_stray_keys,
+    record_disabling,
     settings_are_current,
     claims_are_exact,
     create_login_link,
@@ -205,28 +242,58 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     prune_key_secrets,
     create_keys,
     directory_agrees,
+    report_kept_restrictions,
 )
 
 
-def removed_access_stays_removed(state: UserState) -> Decision[Plan]:
-    """Disable or demote a user who is about to be retained, if a late request has undone that."""
-    user = state.owned
-    if user is None or state.lookup_failure or reject_static_key_owner(state) or denial_reason(state):
+def user_was_read(state: UserState) -> Decision[Plan]:
+    """Hold the deletion until the user can be disabled."""
+    if not state.disables_on_deletion:
         return None
+    return instance_is_ready(state) or client_is_available(state) or lookup_succeeded(state)
 
-    spec = state.resource.spec
-    was_enabled = spec.disabled and not user.disabled
-    was_promoted = user.is_admin and not spec.admin
-    return settings_are_current(state) if was_enabled or was_promoted else None
+
+def _is_editable(state: UserState) -> bool:
+    user = state.owned
+    if user is None or user.ldap_id or state.lookup_failure:
+        return False
+    return not reject_static_key_owner(state) and not denial_reason(state)
+
+
+def mark_retained_user(state: UserState) -> Decision[Plan]:
+    """Mark the user before disabling them, because afterwards it is unknown who did that."""
+    user = state.found
+    if user is None or not state.disables_on_deletion or not _is_editable(state) or state.own_mark:
+        return None
+    return SetClaims(user.id, (*without_marks(user.claims), new_mark(user, state.resource)))
+
+
+def remove_access(state: UserState) -> Decision[Plan]:
+    """Disable a retained user. One who is only released is disabled or demoted if a late request has undone that."""
+    return settings_are_current(state) if state.retains and _is_editable(state) else None
+
+
+def _retention_event(state: UserState) -> Event:
+    subject = f"user {state.known_id}"
+    if state.conflict:
+        return Event("Normal", "Retained", f"{subject} belongs to {state.conflict}, and stays in Pocket-ID")
+    if not state.disables_on_deletion:
+        why = "deletionPolicy is Orphan" if state.abandons else "they were adopted"
+        return Event("Normal", "Retained", f"{subject} stays in Pocket-ID with their access, because {why}")
+
+    if state.owned is None:
+        return Event("Normal", "Retained", f"{subject} is already gone from Pocket-ID")
+    if not state.owned.disabled:
+        why = denial_reason(state) or "this resource does not manage them"
+        return Event("Warning", "LeftBehind", f"{subject} can still log in, so disable them in Pocket-ID: {why}")
+    return Event("Normal", "Retained", f"{subject} is disabled, and keeps their data until this resource returns")
 
 
 def retain_user(state: UserState) -> Decision[Plan]:
     """Keep the user, which is the default, and report keys that could not be revoked."""
     if not state.retains:
         return None
-    events = [
-        Event("Normal", "Retained", f"user {state.known_id} stays in Pocket-ID; annotation {DELETE} would delete it")
-    ]
+    events = [_retention_event(state)]
     if state.key_failure:
         which = ", ".join(sorted(state.live_keys)) or state.pending_mark
         events.append(
@@ -242,7 +309,9 @@ DELETION: Final[tuple[Rule[UserState, Plan], ...]] = (
     finalize_if_absent,
     retain_by_instance,
     revoke_all_keys,
-    removed_access_stays_removed,
+    user_was_read,
+    mark_retained_user,
+    remove_access,
     retain_user,
     delete_external,
 )

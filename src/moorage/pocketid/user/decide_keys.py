@@ -93,6 +93,9 @@ def _key_failure_outcome(state: UserState) -> Decision[Plan]:
 
 def revoke_all_keys(state: UserState) -> Decision[Plan]:
     """Revoke keys even if the user is retained, since their Secrets are deleted. Refused deletions are skipped."""
+    if state.was_disabled_by_deletion:
+        return None  # an earlier reconcile revoked them, while it could still log in as the user
+
     refused = [plan for plan, failure in state.failed if not failure.stops]
     left = [plan for plan in _revoking(state, state.live_keys) if plan not in refused]
     if not left:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating
+from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating, key_of
 from moorage.core.outcome import Outcome
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
@@ -20,6 +20,7 @@ from moorage.pocketid.lifecycle.observe import (
     failure_of,
     find,
     observe_deletion,
+    other_owners,
     refetch,
     with_recorded_id,
 )
@@ -36,7 +37,9 @@ from .keys import RECORD, KeySecret, ids_of, parse_key_secret, supplies_tokens, 
 from .state import UserState, Values
 
 KEYS_BY_USER: Final = "pocketid-key-secret-by-user"
-EXTERNAL_KIND: Final = ExternalKind(KIND, "user", "User", "userID", lambda lists: lists.users, "username")
+EXTERNAL_KIND: Final = ExternalKind(
+    KIND, "user", "User", "userID", lambda lists: lists.users, "username", abandoning_policy="Orphan"
+)
 _WIRE: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
@@ -61,20 +64,32 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
         return state
 
     if state.resource.metadata.deletion_timestamp:
-        search = _search(ctx, client, lambda user: user.id == state.desired_id)
-        if state.retains and state.known_id is not None and _may_have_been_overtaken(ctx, state):
-            return await refetch(await find(ctx, state, search), search)
-        return await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
+        return await _observe_deletion(ctx, state, client)
 
     if state.values is None and state.known_id is None:
         return state
     return await _observe_server(ctx, state, client)
 
 
-def _may_have_been_overtaken(ctx: ReconcileContext, state: UserState) -> bool:
+async def _observe_deletion(ctx: ReconcileContext, state: UserState, client: PocketID) -> UserState:
+    """Read a retained user if the deletion may have to remove their access."""
+    search = _search(ctx, client, lambda user: user.id == state.desired_id)
+    if not state.retains or state.known_id is None:
+        state = await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
+    if not state.retains or state.known_id is None:
+        return state
+
+    if owners := other_owners(ctx, state, EXTERNAL_KIND, state.known_id):
+        return replace(state, conflict=f"{KIND.kind} {key_of(owners[0])}")
+    if state.disables_on_deletion or _may_have_been_overtaken(state):
+        return await refetch(await find(ctx, state, search), search)
+    return state
+
+
+def _may_have_been_overtaken(state: UserState) -> bool:
     """Whether a late request may arrive, or the deletion has been waiting for one."""
     has_waited = any(item.reason == AWAITING_LATE_REQUESTS for item in state.resource.status.conditions)
-    return has_waited or ctx.late_requests.may_arrive(KIND.resource, state.resource.key)
+    return has_waited or state.expects_late_request
 
 
 def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
@@ -82,6 +97,7 @@ def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
     state = UserState(
         user, bind_instance(ctx, user), settings().resync, now=ctx.now(), pending_mark=user.status.pending_api_key_mark
     )
+    state = replace(state, expects_late_request=ctx.late_requests.may_arrive(KIND.resource, user.key))
     return _with_secrets(ctx, with_recorded_id(state, user.status.user_id, EXTERNAL_KIND))
 
 

@@ -16,12 +16,20 @@ from .keys import token_location
 from .state import UserState
 
 REASONS: Final = {
-    READY: (*SHARED_REASONS, "ValueNotFound", "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked")
+    READY: (
+        *SHARED_REASONS,
+        "ValueNotFound",
+        "ForeignSecret",
+        "ManagedByDirectory",
+        "NotPermitted",
+        "AdoptionBlocked",
+        "RestrictionKept",
+    )
 }
 """Condition reasons, for the generated reference."""
 EVENTS: Final = (
     "UserCreated", "UserAdopted", "UserUpdated", "UserDeleted", "APIKeyDeleted", "Retained", "ValueNotFound",
-    "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", *SHARED_EVENTS,
+    "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", "RestrictionKept", *SHARED_EVENTS,
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
@@ -50,6 +58,8 @@ def _status(state: UserState) -> dict[str, Any]:
     owed = end is not None and (user.id == state.desired_id or inherited_link)
     return {
         "userID": user.id,
+        "createdUserID": user.id if state.owns_created_user else None,
+        "statedDefaults": state.consent.to_record(state.restrictions, expects_late_request=state.expects_late_request),
         "username": user.username,
         "isAdmin": user.is_admin,
         "disabled": user.disabled,

@@ -15,10 +15,12 @@ from moorage.core.secret import SecretText
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailure, SharedPlan
 from moorage.pocketid.rest.models import Claim, CreatedApiKey, User, nfc
+from moorage.pocketid.restrictions import Consent, Restriction
 from moorage.pocketid.tenancy.authorization import initial_name, ownership_marker
 from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, ApiKey, PocketIDUser
 
 from .keys import KeySecret, StoredKey, encoded, is_due, secret, token_location
+from .retention import DISABLED_FOR, is_return, mark_of, without_marks
 
 PLACEHOLDER: Final = "placeholder.local"
 _MAX_DISPLAY_NAME: Final = 100
@@ -40,7 +42,7 @@ class Values:
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create the user, or adopt the one with the same username or email."""
+    """Create the user, or find the one with the same username or email."""
 
     id: str
     reason: str = "APIClientError"
@@ -116,6 +118,7 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         key_ids: IDs of all managed keys.
         pending_mark: the marker of keys that an earlier reconcile may have left unrecorded.
         supplied: Secrets in which the user provides existing tokens.
+        expects_late_request: an unanswered request may still change the user.
     """
 
     now: datetime = _BEGINNING
@@ -130,10 +133,68 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
     key_ids: frozenset[str] = frozenset()
     pending_mark: str | None = None
     supplied: frozenset[str] = frozenset()
+    expects_late_request: bool = False
 
     @property
     def retains(self) -> bool:
-        return super().retains and (self.resource.metadata.annotations or {}).get(DELETE) != "true"
+        return (
+            self.resource.spec.deletion_policy != "Delete" and self.resource.metadata.annotations.get(DELETE) != "true"
+        )
+
+    @property
+    def abandons(self) -> bool:
+        return self.retains and self.resource.spec.deletion_policy == "Orphan"
+
+    @property
+    def owns_created_user(self) -> bool:
+        """Whether Moorage created the recorded user, instead of adopting them."""
+        derived_id = self.desired_id if self.resource.spec.user_id is None else None
+        return self.known_id is not None and self.known_id in (derived_id, self.resource.status.created_user_id)
+
+    @property
+    def disables_on_deletion(self) -> bool:
+        return self.retains and not self.abandons and self.owns_created_user
+
+    @property
+    def own_mark(self) -> Claim | None:
+        """The mark that a resource of this name left on the user. Another email address means a namesake."""
+        user = self.found
+        if user is None:
+            return None
+
+        email = self.values.email if self.values else None
+        is_identified = user.id in (self.known_id, self.resource.spec.user_id)
+        if not is_identified and email and email.casefold() != (user.email or "").casefold():
+            return None
+        return mark_of(user, self.resource)
+
+    @property
+    def was_disabled_by_deletion(self) -> bool:
+        mark = self.own_mark
+        return mark is not None and mark.key == DISABLED_FOR and self.found is not None and self.found.disabled
+
+    @property
+    def is_enabled_by_return(self) -> bool:
+        mark = self.own_mark
+        if mark is None or self.resource.spec.disabled:
+            return False
+        return self.was_disabled_by_deletion and is_return(mark, self.resource)
+
+    @property
+    def restrictions(self) -> list[Restriction]:
+        """The disabled state that someone set in Pocket-ID. A directory's users are reported as such."""
+        user = self.found
+        if user is None or not user.disabled or user.ldap_id:
+            return []
+        if self.resource.spec.disabled or self.is_enabled_by_return:
+            return []
+        return [Restriction.of("disabled", True, False)]
+
+    @property
+    def consent(self) -> Consent:
+        spec = self.resource.spec
+        stated = ["disabled"] if "disabled" in spec.model_fields_set and not spec.disabled else []
+        return Consent(stated, self.resource.status.stated_defaults, self.resource.metadata.annotations)
 
     @property
     def live_keys(self) -> frozenset[str]:
@@ -173,15 +234,22 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
-        declared = self.resource.spec.custom_claims or ()
-        return tuple(sorted((Claim(item.key, item.value) for item in declared), key=lambda item: item.key))
+        """The declared claims. The mark of a user who has returned stays until they are enabled."""
+        claims = without_marks(tuple(Claim(item.key, item.value) for item in self.resource.spec.custom_claims or ()))
+        if self.own_mark and self.is_enabled_by_return:
+            claims = (*claims, self.own_mark)
+        return tuple(sorted(claims, key=lambda item: item.key))
 
     @cached_property
     def managed(self) -> dict[str, Any]:
         """The declared fields, normalized as the server stores them."""
         values = self.values
         spec = self.resource.spec
-        access = {"isAdmin": spec.admin, "disabled": spec.disabled}
+        if self.resource.metadata.deletion_timestamp and self.found is not None:  # a deletion only removes access
+            disabled = self.found.disabled or spec.disabled or self.disables_on_deletion
+            return {"isAdmin": self.found.is_admin and spec.admin, "disabled": disabled}
+
+        access = {"isAdmin": spec.admin, "disabled": spec.disabled or bool(self.consent.kept(self.restrictions))}
         if values is None:
             return access
 

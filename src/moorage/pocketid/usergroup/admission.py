@@ -6,9 +6,7 @@ import unicodedata
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
-from moorage.pocketid.tenancy.listed_clients import listed_clients
 from moorage.pocketid.types.usergroup import KIND, PocketIDUserGroup
 from moorage.pocketid.validation import (
     Check,
@@ -53,13 +51,6 @@ def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
 
 def edits(_group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
     yield from renamed("spec.name", _name, review)
-
-    before = listed_clients(review.old) if review.old else ()
-    if removed := sorted(set(before).difference(listed_clients(review.object))):
-        yield (
-            f"spec.allowedOIDCClients: no longer lists {join_limited(removed, 5)}; a client without another group"
-            " opens to all users, so restore the entry if that is not intended"
-        )
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:

@@ -10,7 +10,6 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from moorage.core import names
-from moorage.core.edits import held_warnings
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, value_at
 from moorage.core.quantity import parse_quantity
@@ -26,7 +25,7 @@ from moorage.schema.structural import Structural, check
 
 from . import ldap, merging
 from .children import selector
-from .edits import identity_edits, risky_edits
+from .edits import hold_warnings, host_edits
 from .environment import RESERVED_VARIABLES, passkey_variable
 from .newer_fields import too_new_for
 from .pods import CONTAINER, desired_env
@@ -248,8 +247,8 @@ def _changed(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
         return  # this update repairs an unparseable stored object
     spec = instance.spec
     old = instance.model_copy(update={"spec": before})
-    yield from held_warnings(identity_edits(desired_env(old), instance), instance.metadata.annotations)
-    yield from risky_edits(old, instance)
+    yield from hold_warnings(old, instance)
+    yield from map(str, host_edits(old, instance))
     yield from _volume_changed(spec.volume, before.volume)
     if _differs(spec, before):
         yield (

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final, TypeAlias
 
+from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.meta import JsonObject, controller_of, is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.quantity import parse_quantity
@@ -29,6 +30,7 @@ from moorage.runtime.projection import rolled_out
 from . import pods, render
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, is_being_collected, is_retained_by, name_of
 from .environment import CERTIFICATE, PRIVATE_KEY, Reference, env_secret_refs, references, secrets
+from .holds import held_change_of
 from .kinds import KINDS
 from .merging import TemplateError
 from .server_settings import startup_errors
@@ -37,7 +39,6 @@ from .takeover import (
     inherited_settings_are_recorded,
     is_takeover,
     ldap_entries_survive,
-    ldap_identities_are_kept,
     runs_with_external_key,
     with_live_selector,
 )
@@ -56,6 +57,11 @@ def stop_if_deleting(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 def stop_if_refused(_state: InstanceState, deployed: WorkloadState) -> Decision:
     return Failed(deployed.refusal.reason, deployed.refusal.message) if deployed.refusal is not None else None
+
+
+def edits_are_safe(state: InstanceState, deployed: WorkloadState) -> Decision:
+    held = held_change_of(state, deployed)
+    return Waiting(CHANGE_HELD_BACK, held.message, after=state.resync) if held else None
 
 
 def server_would_start(state: InstanceState, _deployed: WorkloadState) -> Decision:
@@ -276,7 +282,17 @@ def ensure_route(state: InstanceState, deployed: WorkloadState) -> Decision:
     former = deployed.child("HTTPRoute", before) if before and before != desired else None
     if former is not None and state.owns(former) and not is_terminating(former):
         return _remove("Route", former)
-    return _ensure_once(deployed, "Route", lambda: render.route(state.instance, desired)) if desired else None
+    if not desired or route_awaits_first_user(state):
+        return None
+    return _ensure_once(deployed, "Route", lambda: render.route(state.instance, desired))
+
+
+def route_awaits_first_user(state: InstanceState) -> bool:
+    """Whether a new route must wait, because the first visitor of a server without users becomes its administrator."""
+    name = render.route_name(state.instance)
+    if name is None or state.deployed is None or state.has_users:
+        return False
+    return state.deployed.child("HTTPRoute", name) is None
 
 
 def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -> Decision:
@@ -343,7 +359,7 @@ STARTUP_RULES: Final[tuple[Rule, ...]] = (
     inherited_settings_are_recorded,
     data_stays_mounted,
     ldap_entries_survive,
-    ldap_identities_are_kept,
+    edits_are_safe,
     server_would_start,
     ensure_encryption_key,
     ensure_api_key,

@@ -1,31 +1,70 @@
-"""Find the edits of a deployed server that give users or groups new IDs, or strand its data."""
+"""Find the edits of a deployed server that give users new IDs, strand data or lose a restriction."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Mapping
-from typing import Final
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final, NamedTuple
 
-from moorage.core.edits import Edit
+from moorage.core.edits import Edit, held_warnings
+from moorage.core.meta import JsonObject
+from moorage.core.secret import SecretText
 from moorage.core.urls import host_of
 from moorage.pocketid.types.instance import PocketIDInstance
-from moorage.pocketid.types.instance_deployment import Persistence
+from moorage.pocketid.types.instance_deployment import TrustedProxies
+from moorage.pocketid.types.references import SecretKey
+from moorage.pocketid.types.value_sources import secret_of
 
-from . import ldap
-from .environment import DATA, variables
-from .pods import REFERENCE, desired_env
+from . import ldap, pods
+from .children import SETTINGS, name_of
+from .environment import secrets, variables
+from .merging import TemplateError
+from .storage import DATABASE, ReadSource, Storage, storage_of
 
-_DATABASE: Final = "DB_CONNECTION_STRING"
-_CREDENTIALS_AND_QUERY: Final = re.compile(r"(?<=//)[^/]*@|\?.*")
-_FILES_STAY: Final = "uploaded logos and pictures do not move; copy them first"
-_DATA_STAYS: Final = (
-    "the data does not move, so the server may start without its users and clients; copy the data first"
-)
+_FILES_STAY: Final = "uploaded logos and pictures do not move, so copy them first"
+_DATA_STAYS: Final = "the data does not move, so the server may start without its users and clients"
+
+
+class _Protection(NamedTuple):
+    """A setting whose default may protect less than a declared value. `is_stricter` judges any other value."""
+
+    path: str
+    default: str
+    is_stricter: Callable[[str], bool] = bool
+
+    @property
+    def line(self) -> str:
+        """The line that states the default."""
+        return (
+            f"spec.{self.path}: [{self.default}]" if self.default == _PRIVATE else f"spec.{self.path}: {self.default}"
+        )
+
+
+_PRIVATE: Final = "private,loopback"
+_PROTECTIONS: Final = {
+    "LDAP_USER_SEARCH_FILTER": _Protection("ldap.userSearchFilter", "(objectClass=person)"),
+    "LDAP_USER_GROUP_SEARCH_FILTER": _Protection("ldap.userGroupSearchFilter", "(objectClass=groupOfNames)"),
+    "WEBAUTHN_ALLOW_SYNCED_PASSKEYS": _Protection("webauthn.allowSyncedPasskeys", "true"),
+    "WEBAUTHN_AUTHENTICATOR_ATTACHMENT": _Protection("webauthn.authenticatorAttachment", "any"),
+    "ALLOW_OWN_ACCOUNT_EDIT": _Protection("userManagement.allowOwnAccountEdit", "true"),
+    "UI_CONFIG_DISABLED": _Protection("ui.configDisabled", "true"),  # the admin page may have any restriction
+    "EMAIL_VERIFICATION": _Protection(
+        "emailNotifications.verificationMode", "disabled", lambda mode: mode == "required"
+    ),
+    "SESSION_DURATION": _Protection("userManagement.sessionDuration", "60", lambda text: 0 < _number(text) < 60),
+    "AUDIT_LOG_RETENTION_DAYS": _Protection("auditLogRetentionDays", "90", lambda text: _number(text) > 90),
+    "OUTBOUND_ALLOWED_HOSTS_SCIM": _Protection("outboundAllowedHosts.scim", _PRIVATE),
+    "OUTBOUND_ALLOWED_HOSTS_BACKCHANNEL_LOGOUT": _Protection("outboundAllowedHosts.backchannelLogout", _PRIVATE),
+    "OUTBOUND_ALLOWED_HOSTS_FEDERATED_JWKS": _Protection("outboundAllowedHosts.federatedJwks", _PRIVATE),
+}
+
+
+def _number(text: str) -> int:
+    return int(text) if text.isdecimal() else 0
 
 
 def identity_edits(old: Mapping[str, str], instance: PocketIDInstance) -> list[Edit]:
-    """List the edits that are held back, given the previous environment. Pocket-ID compares attribute names exactly."""
-    new = desired_env(instance)
+    """List the edits of IDs, given the previous environment. Pocket-ID compares attribute names exactly."""
+    new = pods.desired_env(instance)
     if not ldap.is_synced(new):
         return []
     effects = {
@@ -39,40 +78,113 @@ def identity_edits(old: Mapping[str, str], instance: PocketIDInstance) -> list[E
     ]
 
 
-def risky_edits(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[str]:
-    yield from map(str, _volume_edits(old.spec.volume, new.spec.volume))
-    if _database(old) != _database(new):
-        yield f"{_path(new, _DATABASE)}: unless this is the same database, {_DATA_STAYS}"
-    before = _locations(old)
-    after = _locations(new)
-    effects = {"APP_URL": "passkeys are bound to the host name, so users cannot log in until they register new ones"}
-    for name, value in after.items():
-        if before[name] != value and (name == "FILE_BACKEND" or (before[name] and value)):
-            yield str(Edit(_path(new, name), before[name], value, effects.get(name, _FILES_STAY)))
+def lost_restrictions(old: Mapping[str, str], instance: PocketIDInstance) -> Iterator[Edit]:
+    """Yield the restrictions of the previous environment that would end only because their line is missing."""
+    new = pods.desired_env(instance)
+    if not new:
+        return
+
+    for name, protection in _PROTECTIONS.items():
+        before = old.get(name, protection.default)
+        if before == protection.default or not protection.is_stricter(before) or _is_stated(instance, name, new):
+            continue
+        if name.startswith("LDAP_") and not ldap.is_synced(new):
+            continue  # the server imports nobody
+        effect = f"the line may have been lost; to use the default, declare {protection.line}"
+        yield Edit(f"spec.{protection.path}", before, "", effect)
+
+    proxies = instance.spec.trusted_proxies
+    had_networks = old.get("TRUST_PROXY", "false") not in ("true", "false")
+    if had_networks and isinstance(proxies, TrustedProxies) and new.get("TRUST_PROXY") == "true":
+        effect = 'every client could forge its address, so declare spec.trustedProxies: "true" to trust all'
+        yield Edit("spec.trustedProxies.cidrs", old["TRUST_PROXY"], "", effect)
 
 
-def _volume_edits(old: Persistence, new: Persistence) -> Iterator[Edit]:
-    if old.enabled != new.enabled:
-        yield Edit("spec.persistence.enabled", str(old.enabled).lower(), str(new.enabled).lower(), _DATA_STAYS)
-    elif old.enabled:
-        fields = {"existingClaim": (old.existing_claim, new.existing_claim), "subPath": (old.sub_path, new.sub_path)}
-        for field, (before, after) in fields.items():
-            if (before or "") != (after or ""):
-                yield Edit(f"spec.persistence.{field}", before or "", after or "", _DATA_STAYS)
+def _is_stated(instance: PocketIDInstance, name: str, env: Mapping[str, str]) -> bool:
+    """Whether the manifest chooses a variable's value. Two are also rendered from their field's default."""
+    spec = instance.spec
+    if name not in env:
+        return False
+    if env[name] != "true" or any(item.get("name") == name for item in spec.env or ()):
+        return True
+
+    if name == "ALLOW_OWN_ACCOUNT_EDIT" and spec.user_management:
+        return "allow_own_account_edit" in spec.user_management.model_fields_set
+    if name == "UI_CONFIG_DISABLED":
+        was_inherited = "AdminPage" in (instance.status.inherited_settings or ())  # any declared setting replaces it
+        return was_inherited or (spec.ui is not None and "config_disabled" in spec.ui.model_fields_set)
+    return True
 
 
-def _locations(instance: PocketIDInstance) -> dict[str, str]:
-    env = desired_env(instance, partial=True)
-    backend = str(env.get("FILE_BACKEND") or "filesystem").lower()
-    return {
-        "APP_URL": _host(env.get("APP_URL")),
-        "FILE_BACKEND": backend,
-        "UPLOAD_PATH": _on_volume(instance, env.get("UPLOAD_PATH") or f"{DATA}/uploads")
-        if backend == "filesystem"
-        else "",
-        "S3_BUCKET": env.get("S3_BUCKET", ""),
-        "S3_ENDPOINT": (_host(env.get("S3_ENDPOINT")) or "AWS") if backend == "s3" else "",
-    }
+def declared_storage(instance: PocketIDInstance, settings: Mapping[str, str], read: ReadSource) -> Storage | None:
+    """Where the spec keeps the data, given its sensitive variables. None if its pod template is invalid."""
+
+    def read_declared(source: JsonObject) -> str | None:
+        if source == settings_source(instance):
+            return settings[DATABASE]
+        return read(source)
+
+    try:
+        template = pods.template(instance, "", pods.Keys(SecretText(""), SecretText(""), settings))
+        return storage_of(template, read_declared)
+    except (TemplateError, AttributeError, KeyError, TypeError):  # podTemplate has no schema
+        return None
+
+
+def settings_source(instance: PocketIDInstance) -> JsonObject:
+    """The `valueFrom` with which the pod reads `databaseUrl`."""
+    return {"secretKeyRef": {"name": name_of(instance, SETTINGS), "key": DATABASE}}
+
+
+def storage_edits(old: Storage | None, new: Storage | None, instance: PocketIDInstance) -> Iterator[Edit]:
+    if old is None or new is None:
+        return
+
+    if old.database and new.database and old.database != new.database:
+        yield Edit(_path(instance, DATABASE), old.database, new.database, f"unless it is the same one, {_DATA_STAYS}")
+    if old.files != new.files:
+        path = "spec.s3" if new.files.startswith("bucket") else _path(instance, "FILE_BACKEND")
+        yield Edit(path, old.files, new.files, _FILES_STAY)
+
+    if old.volume is None or new.volume is None:
+        return
+    if old.volume.source != new.volume.source:
+        field = "existingClaim" if old.volume.source and new.volume.source else "enabled"
+        before, after = (volume.source or "no volume" for volume in (old.volume, new.volume))
+        yield Edit(f"spec.persistence.{field}", before, after, _DATA_STAYS)
+    if old.volume.source and old.volume.sub_path != new.volume.sub_path:
+        yield Edit("spec.persistence.subPath", old.volume.sub_path, new.volume.sub_path, _DATA_STAYS)
+
+
+def hold_warnings(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[str]:
+    """Warn about an edit by comparing manifests. Only the controller can read the address in a Secret."""
+    env = pods.desired_env(old)
+    before = _storage_in_manifest(old)
+    after = _storage_in_manifest(new)
+    edits = [*identity_edits(env, new), *lost_restrictions(env, new), *storage_edits(before, after, new)]
+
+    is_other_database = before and after and before.database != after.database
+    if is_other_database and (database_secret(old) or database_secret(new)):
+        yield from (f"{edit}; the change may be held back until it is forced" for edit in edits)
+    else:
+        yield from held_warnings(edits, new.metadata.annotations)
+
+
+def _storage_in_manifest(instance: PocketIDInstance) -> Storage | None:
+    """Each Secret stands for a PostgreSQL server of its own."""
+    settings = secrets(instance.spec, lambda name, key: f"postgres://{name}/{key}")
+    return declared_storage(instance, settings, lambda _source: "")
+
+
+def database_secret(instance: PocketIDInstance) -> SecretKey | None:
+    return secret_of(instance.spec.database_url.value_from) if instance.spec.database_url else None
+
+
+def host_edits(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[Edit]:
+    before, after = (_host(pods.desired_env(item, partial=True).get("APP_URL")) for item in (old, new))
+    if before and after and before != after:
+        effect = "passkeys are bound to the host name, so users cannot log in until they register new ones"
+        yield Edit(_path(new, "APP_URL"), before, after, effect)
 
 
 def _host(url: object) -> str:
@@ -82,26 +194,9 @@ def _host(url: object) -> str:
         return ""
 
 
-def _on_volume(instance: PocketIDInstance, path: object) -> str:
-    """The path relative to the volume's mount point, if it is below it. The volume moves with its mount point."""
-    return str(path).removeprefix(instance.spec.volume.path.rstrip("/") + "/")
-
-
-def _database(instance: PocketIDInstance) -> object:
-    """Identify the database by its address or its source, so that a new password is no change."""
-    spec = instance.spec
-    value = desired_env(instance, partial=True).get(_DATABASE) or (spec.database_url and spec.database_url.value)
-    if value and value != REFERENCE:
-        return _on_volume(instance, _CREDENTIALS_AND_QUERY.sub("", str(value)))
-    sources = [item.get("valueFrom") for item in spec.env or () if item.get("name") in (_DATABASE, f"{_DATABASE}_FILE")]
-    if spec.database_url and spec.database_url.value_from:
-        sources.append(spec.database_url.value_from.to_wire())
-    return sources[0] if sources else "pocket-id.db"
-
-
 def _path(instance: PocketIDInstance, name: str) -> str:
     """Return the field that sets a variable, or that would set it."""
     declared = (f"spec.env[{at}]" for at, item in enumerate(instance.spec.env or ()) if item.get("name") == name)
     fields = [item.path for item in variables(instance.spec) if item.name == name]
-    unset = {_DATABASE: "spec.databaseUrl", "FILE_BACKEND": "spec.fileBackend", "S3_ENDPOINT": "spec.s3.endpoint"}
+    unset = {DATABASE: "spec.databaseUrl", "FILE_BACKEND": "spec.fileBackend"}
     return next(declared, fields[-1] if fields else unset.get(name, "spec.env"))

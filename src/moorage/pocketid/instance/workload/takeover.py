@@ -5,13 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.core.edits import (
-    CHANGE_HELD_BACK,
-    HeldChange,
-    held_edits,
-    is_forced,
-    revision_of,
-)
 from moorage.core.meta import JsonObject, annotations_of, text_at, value_at
 from moorage.core.outcome import Outcome, Stalled, Waiting
 from moorage.pocketid.instance.state import InstanceState, RetainClaim, WorkloadState
@@ -19,30 +12,29 @@ from moorage.runtime.drift import APPLIED
 
 from . import ldap, pods, security
 from .children import DATA, ENCRYPTION_KEY, name_of
-from .edits import identity_edits
 from .environment import has_implicit_proxies
 
 _DISTROLESS_UID: Final = 65532
 
 
-def _workload(state: InstanceState, deployed: WorkloadState) -> JsonObject | None:
+def own_workload(state: InstanceState, deployed: WorkloadState) -> JsonObject | None:
     live = deployed.child(state.instance.spec.deployment_type, state.instance.metadata.name)
     return live if live is not None and state.owns(live) else None
 
 
 def _running_env(state: InstanceState, deployed: WorkloadState) -> dict[str, str]:
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     return {} if live is None else pods.server_env(live["spec"]["template"])
 
 
 def running_image(state: InstanceState, deployed: WorkloadState) -> str:
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     return "" if live is None else str(pods.server_container(live["spec"]["template"]).get("image", ""))
 
 
 def is_takeover(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether another operator was the last to deploy this instance."""
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     status = state.instance.status
     if live is not None:
         return APPLIED not in annotations_of(live)
@@ -51,7 +43,7 @@ def is_takeover(state: InstanceState, deployed: WorkloadState) -> bool:
 
 def runs_with_external_key(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether the server takes its encryption key from somewhere other than the operator's Secret."""
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     env = (pods.server_container(live["spec"]["template"]).get("env") or ()) if live is not None else ()
     sources = (text_at(item, "valueFrom", "secretKeyRef", "name") for item in env if item["name"] == "ENCRYPTION_KEY")
     return any(name != name_of(state.instance, ENCRYPTION_KEY) for name in sources)
@@ -67,7 +59,7 @@ def inherited_settings(state: InstanceState, deployed: WorkloadState) -> tuple[s
 def _running_defaults(state: InstanceState, deployed: WorkloadState) -> Iterator[str]:
     spec = state.instance.spec
     env = _running_env(state, deployed)
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
 
     if not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
         yield "AdminPage"
@@ -88,7 +80,7 @@ def _running_defaults(state: InstanceState, deployed: WorkloadState) -> Iterator
 
 def _image_user(state: InstanceState, deployed: WorkloadState) -> tuple[str, ...]:
     """Keep the user of a distroless image that runs without a user ID, because it owns the files on the volume."""
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     if live is None or "runAsUser" in (state.instance.spec.pod_security_context or {}):
         return ()
     template = live["spec"]["template"]
@@ -99,7 +91,7 @@ def _image_user(state: InstanceState, deployed: WorkloadState) -> tuple[str, ...
 
 def with_live_selector(state: InstanceState, deployed: WorkloadState, manifest: JsonObject) -> JsonObject:
     """Keep the selector of an existing workload, which is immutable, and label the pods to match."""
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     if live is None:
         return manifest
     selector = live["spec"]["selector"]
@@ -125,7 +117,7 @@ def inherited_settings_are_recorded(state: InstanceState, deployed: WorkloadStat
 
 def data_stays_mounted(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
     """Stall a takeover that would restart another operator's server on an empty volume."""
-    live = _workload(state, deployed)
+    live = own_workload(state, deployed)
     spec = state.instance.spec
     if live is None or not is_takeover(state, deployed):
         return None
@@ -169,16 +161,3 @@ def ldap_entries_survive(state: InstanceState, deployed: WorkloadState) -> Outco
         if running.get(name) or (name == ldap.USER_ID and name not in ldap.missing_identifiers(running))
     ]
     return Stalled("LDAPIdentifierMissing", "; ".join(ldap.ADVICE[name] for name in lost)) if lost else None
-
-
-def ldap_identities_are_kept(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
-    held = held_identifiers(state, deployed)
-    return Stalled(CHANGE_HELD_BACK, held.message) if held else None
-
-
-def held_identifiers(state: InstanceState, deployed: WorkloadState) -> HeldChange | None:
-    """Hold back another identifier attribute until it is forced."""
-    edits = identity_edits(_running_env(state, deployed), state.instance)
-    if not edits or is_forced(state.instance.metadata.annotations, revision_of(edits)):
-        return None
-    return held_edits("Pocket-ID", edits)

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
-from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.rest.models import Client
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
-from .desired import has_ownership_marker, managed_fields, own_id
+from .desired import has_ownership_marker, own_id
+from .restrictions import restrictions_of
 
 
 def weakened_settings(state: ClientState) -> list[str]:
@@ -21,36 +18,4 @@ def weakened_settings(state: ClientState) -> list[str]:
         return []
     if state.created or has_ownership_marker(state, client) or client.id == own_id(state):
         return []
-    return list(_weakened(state, client))
-
-
-def _weakened(state: ClientState, client: Client) -> Iterator[str]:
-    """Yield the spec settings that are needed so that adoption does not weaken the client's security.
-
-    The API server fills in defaults, so a field at its default value counts as omitted.
-    """
-    desired = managed_fields(state, client)
-    spec = state.client.spec
-
-    if client.is_group_restricted and state.groups.restricted is False and spec.allowed_user_groups is None:
-        yield "spec.allowedUserGroups: the groups allowed now"
-    if client.raw.get("pkceEnabled") and desired.get("pkceEnabled") is False:
-        yield "spec.pkceEnabled: true"
-
-    for setting in SETTINGS:
-        if not setting.protects or desired.get(setting.api_name) != setting.default:
-            continue
-        current = client.raw.get(setting.api_name)
-        if setting.default is False and current:
-            yield f"spec.{setting.field}: true"
-        elif isinstance(current, int) and 0 < current < setting.default:
-            yield f"spec.{setting.field}: {current}"
-
-    protected = {
-        (item.get("issuer"), item.get("subject") or "")
-        for item in client.federated_identities
-        if item.get("replayProtection")
-    }
-    for index, identity in enumerate(spec.federated_identities or ()):
-        if (identity.issuer, identity.subject or "") in protected and not identity.replay_protection:
-            yield f"spec.federatedIdentities[{index}].replayProtection: true"
+    return [item.keeping_line for item in restrictions_of(state, client)]

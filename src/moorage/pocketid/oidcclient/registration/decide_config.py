@@ -14,8 +14,10 @@ from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
 from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure, unresolved_outcome
 from moorage.pocketid.oidcclient.state import ClientState, Found
 from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support
+from moorage.pocketid.restrictions import RESTRICTION_KEPT
 
 from .desired import differing, supports, unsent, update_body
+from .restrictions import consent_of, kept_restrictions
 
 OPENING: Final = "Opening"
 OPENING_HELD: Final = "OpeningHeldBack"
@@ -45,19 +47,26 @@ def groups_are_resolved(state: ClientState) -> Decision:
             " until then the restriction stays as it is"
         )
         return Waiting("ReconcileError", message, after=state.settings.resync)
-    if state.groups.vanished:
-        message = (
-            "every PocketIDUserGroup that listed this client is gone; the restriction stays as it is until one lists it"
-            " again, or spec.allowedUserGroups says who may use it ([] for everybody)"
-        )
-        return Waiting("UserGroupNotFound", message, after=state.settings.resync)
     return None
+
+
+def report_loss_of_last_group(state: ClientState) -> Decision:
+    is_restricted = state.found is not None and state.found.is_group_restricted
+    was_revoked = bool(state.groups.revoked) and is_restricted
+    if not state.groups.vanished and not was_revoked:
+        return None
+
+    message = (
+        "this client has lost its last group, which opens it to nobody else. List a group in spec.allowedUserGroups,"
+        " or the client in a group. To open it to all users, declare spec.allowedUserGroups: []"
+    )
+    return Waiting("UserGroupNotFound", message, after=state.settings.resync)
 
 
 def hold_opening(state: ClientState) -> Decision:
     if not state.groups.hold:
         return None
-    message = f"no group lists this client any more, but opening it to all users is pending: {state.groups.hold}"
+    message = f"no group lists this client any more, but its groups keep their access for now: {state.groups.hold}"
     return Waiting(OPENING_HELD, message, after=state.settings.resync)
 
 
@@ -115,6 +124,11 @@ def server_has_the_features(state: ClientState) -> Decision:
     return None
 
 
+def report_kept_restrictions(state: ClientState) -> Decision:
+    kept = kept_restrictions(state, state.found)
+    return Waiting(RESTRICTION_KEPT, consent_of(state).message(kept), after=state.settings.resync) if kept else None
+
+
 def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
     version = state.instance.version if state.instance else None
     needed = f"spec.{field} needs Pocket-ID {'.'.join(map(str, feature.since[:2]))}"
@@ -136,11 +150,13 @@ CONFIG_RULES: Final[tuple[Rule, ...]] = (
     settings_are_current,
     keys_are_public,
     server_has_the_features,
+    report_kept_restrictions,
 )
 GROUP_RULES: Final[tuple[Rule, ...]] = (
     stop_on_failure(Part.GROUPS),
     groups_are_set,
     groups_are_resolved,
+    report_loss_of_last_group,
     hold_opening,
     delay_opening,
 )

@@ -1,6 +1,6 @@
 """Build a client's request bodies and detect drift.
 
-Undeclared callback lists, and fields defined by a metadata document, are left unchanged.
+Undeclared callback lists, kept restrictions and fields defined by a metadata document are left unchanged.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from moorage.pocketid.rest.version import Feature, Support
 from moorage.pocketid.tenancy.authorization import is_ownership_marker, marker_for_uid
 
 from .identities import counterpart, held_with_keys, same_identities
+from .restrictions import API_NAMES, kept_restrictions, replay_protection_of
 
 _ID_NAMESPACE: Final = UUID("6f1dc4f5-55c7-4c8e-9d53-7d2a6f0b9a41")
 """Must never change: derived IDs prove ownership."""
@@ -34,15 +35,17 @@ _EMPTY: Final[Mapping[str, Any]] = {
 def managed_fields(state: ClientState, client: Client | None = None) -> JsonObject:
     """Return the managed fields by JSON name. `client` is None for a create."""
     spec = state.client.spec
-    shared: JsonObject = {
+    fields: JsonObject = {
         "description": nfc(spec.description or ""),
         **_plain_settings(state, standard_only=False),
     }
     if state.groups.restricted is not None:
-        shared["isGroupRestricted"] = state.groups.restricted
-    if state.is_document:
-        return shared
-    return shared | _standard_fields(state, client)
+        fields["isGroupRestricted"] = state.groups.restricted
+    if not state.is_document:
+        fields |= _standard_fields(state, client)
+
+    kept = {API_NAMES.get(item.name) for item in kept_restrictions(state, client)}
+    return {name: value for name, value in fields.items() if name not in kept}
 
 
 def _plain_settings(state: ClientState, *, standard_only: bool) -> JsonObject:
@@ -80,7 +83,13 @@ def _identities(state: ClientState, client: Client | None) -> list[JsonObject]:
         else:
             sent.append(identity if sendable(state, identity) else _held(identity, client))
 
-    return [dict(item) for item in sent if item is not None]
+    kept = {item.name for item in kept_restrictions(state, client)}
+    identities = [dict(item) for item in sent if item is not None]
+    for identity in identities:
+        if replay_protection_of(identity.get("issuer"), identity.get("subject")) in kept:
+            identity["replayProtection"] = True
+
+    return identities
 
 
 def sendable(state: ClientState, identity: JsonObject) -> bool:

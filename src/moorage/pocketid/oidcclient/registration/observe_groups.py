@@ -32,7 +32,7 @@ NOT_FOUND: Final = "UserGroupNotFound"
 MAX_AGE_FOR_WRITE: Final = 1.0
 """Seconds. Clients that are edited together share one list request."""
 GRACE: Final = 10.0
-"""Seconds that a client stays restricted after its last group is removed."""
+"""Seconds that a client with `allowedUserGroups: []` stays restricted after its last group is removed."""
 
 
 def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
@@ -40,12 +40,15 @@ def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
     instance = state.binding.obj
     listing = ctx.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(state.key))
     found = [item for item in listing if _may_list(item, state, instance)]
-    vanished = (
-        not found and state.client.spec.allowed_user_groups is None and _listing_group_vanished(ctx, state, instance)
-    )
-    would_open = not (found or vanished or state.client.spec.allowed_user_groups or state.terminating)
-    hold = min(_holds(ctx, state, instance), default="") if would_open and instance else ""
-    return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)), vanished=vanished, hold=hold)
+    declared = state.client.spec.allowed_user_groups
+    if found or declared:
+        return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)))
+
+    if declared is None and _listing_group_vanished(ctx, state, instance):
+        return Groups(vanished=True)
+    if instance and not state.terminating and (hold := min(_holds(ctx, state, instance), default="")):
+        return Groups(hold=hold)
+    return Groups(revoked=frozenset(state.client.status.allowed_user_group_ids or ())) if declared is None else Groups()
 
 
 def _may_list(group: JsonObject, state: ClientState, instance: JsonObject | None) -> bool:
@@ -58,7 +61,7 @@ def _may_list(group: JsonObject, state: ClientState, instance: JsonObject | None
 def _listing_group_vanished(ctx: ReconcileContext, state: ClientState, instance: JsonObject | None) -> bool:
     """Whether a group that listed the client has disappeared.
 
-    Removing the client from a list opens it to all users. Deleting, moving or disallowing the group must not.
+    Removing the client from a list revokes the group's access. A group that is retained or moved keeps it.
     """
     status = state.client.status
     if status.groups_vanished or GROUP_FINALIZER not in state.client.metadata.finalizers:
@@ -70,7 +73,7 @@ def _listing_group_vanished(ctx: ReconcileContext, state: ClientState, instance:
 
 
 def _holds(ctx: ReconcileContext, state: ClientState, instance: JsonObject) -> Iterator[str]:
-    """Yield the reasons not to open a client that has lost its last group.
+    """Yield the reasons to leave a client as it is after it has lost its last group.
 
     Any unresolved entry of that group may stand for the client. Another group's entry must resemble its name, or one
     mistake would affect every client.
@@ -143,6 +146,9 @@ def _reference_name(ref: GroupRef, state: ClientState) -> str:
 def _opens_in(state: ClientState, cache: ServerCache) -> float:
     """Return the remaining grace period, counted from when this process first saw the groups removed."""
     uid = state.client.metadata.uid
+    if state.client.spec.allowed_user_groups is None:
+        cache.restricted.pop(uid, None)
+        return 0.0
     if state.groups.hold:
         cache.restricted[uid] = None
         return 0.0
@@ -154,7 +160,7 @@ def _opens_in(state: ClientState, cache: ServerCache) -> float:
         return 0.0
     since = cache.restricted[uid] = cache.restricted[uid] or state.now
     passed = (state.now - since).total_seconds()
-    if 0 <= passed < GRACE and not state.groups.vanished:
+    if 0 <= passed < GRACE:
         return GRACE - passed
     if not was_opening:  # otherwise a failed write would start the period again
         del cache.restricted[uid]

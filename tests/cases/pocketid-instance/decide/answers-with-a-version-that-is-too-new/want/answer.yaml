@@ -4,6 +4,7 @@ ready:
 - 'False UnsupportedVersion: Pocket-ID 3.1.0 is not supported: the version must be at least 2.14.0 and below 3.0.0'
 status:
   url: http://main.pocket-id.svc:1411
+  inheritedNamespaces: []
   version: 3.1.0
   staticApiKeySecretName: main-static-api-key
   encryptionKeySecretName: main-held-encryption-key

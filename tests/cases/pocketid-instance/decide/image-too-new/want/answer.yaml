@@ -4,6 +4,7 @@ ready:
 - 'False UnsupportedVersion: spec.image: Pocket-ID 3.0.0 is not supported: the version must be at least 2.14.0 and below 3.0.0; set another tag'
 status:
   url: http://main.pocket-id.svc:1411
+  inheritedNamespaces: []
   version: 2.14.0
   staticApiKeySecretName: main-static-api-key
   encryptionKeySecretName: main-held-encryption-key

@@ -5,6 +5,7 @@ ready:
   it may hold the only copy of a key or password. Then delete it'
 status:
   url: http://main.pocket-id.svc:1411
+  inheritedNamespaces: []
   version: 2.14.0
   staticApiKeySecretName: main-static-api-key
   encryptionKeySecretName: main-held-encryption-key

@@ -5,6 +5,7 @@ ready:
   the Secret from a backup; to start without the data, delete this PocketIDInstance and PersistentVolumeClaim "main-data", then recreate the instance'
 status:
   url: http://main.pocket-id.svc:1411
+  inheritedNamespaces: []
   version: 2.14.0
   staticApiKeySecretName: main-static-api-key
   routeName: null

@@ -4,6 +4,7 @@ ready:
 - 'True Ready: Pocket-ID 2.14.0 runs at http://main.pocket-id.svc:1411'
 status:
   url: http://main.pocket-id.svc:1411
+  inheritedNamespaces: []
   version: 2.14.0
   staticApiKeySecretName: main-static-api-key
   encryptionKeySecretName: main-held-encryption-key

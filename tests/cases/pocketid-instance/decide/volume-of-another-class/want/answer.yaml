@@ -5,6 +5,7 @@ ready:
   it, or copy the data to your own claim and set existingClaim'
 status:
   url: http://main.pocket-id.svc:1411
+  inheritedNamespaces: []
   version: 2.14.0
   staticApiKeySecretName: main-static-api-key
   encryptionKeySecretName: main-held-encryption-key
