@@ -10,7 +10,7 @@ class Example:
     marks = ()
     """Such as `pytest.mark.slow`, or `e2e` and `acceptance` for real servers."""
     widens = {}
-    """Why an omission is a written statement that admits someone, by its path, such as `mappings.0.remote.1`."""
+    """Why an omission may add an entry to `access()`, by its path, such as `mappings.0.remote.1`."""
     outlives_deletion = frozenset()
     """The entries of `access()` that remain after `delete()`, because the deletion waits or only releases them."""
 

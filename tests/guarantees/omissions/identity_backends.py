@@ -130,6 +130,7 @@ class ManyRules(OIDC):
 class OidcBackend(Backend):
     site_class, source_class = StateWithApache30, ManyRules
     spec = spec_of(ManyRules.manifest)
+    widens = {"mappings.0": "deleting a rule never waits, so the other rules' users get accounts under other names"}
 
 
 class Blacklist(SAML):

@@ -1,5 +1,7 @@
 """No omission or deletion gives access or loses data. The package's docstring explains how to add a kind or a field."""
 
+from pprint import pformat
+
 import pytest
 from tests.conformance.edits.paths import spec_schema
 
@@ -47,7 +49,7 @@ async def test_omissions_and_deletion_give_no_access_and_lose_no_data(example_cl
 
             await check_restored(example, access, data, f"omitting {path}")
 
-        assert gains.keys() == example.widens.keys(), gains
+        assert gains.keys() == example.widens.keys(), pformat(gains)
 
         await example.delete()
         assert await example.access() == example.outlives_deletion

@@ -10,6 +10,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule
 
 LISTS: Final = ("any_one_of", "not_any_of", "blacklist", "whitelist")
+ALLOWING_LISTS: Final = ("any_one_of", "whitelist")
 """A remote entry may have at most one of these lists."""
 ANY_VALUE: Final = "^.*$"
 """The pattern by which a manifest states that a list admits every value."""

@@ -53,6 +53,8 @@ LOST = {
     "a blacklist": (claimed(blacklist=["a"]), claimed(), "remote"),
     "the check of an empty name": (ops(MAIL, outside("", claim="mail")), ops(MAIL), "remote"),
     "an exclusion by ID": (ops(NO_LEAVER), ops(), "remote"),
+    "the last allowed value": (ops(among("a")), ops(among()), "remote"),
+    "the last whitelisted value": (claimed(whitelist=["a"]), claimed(whitelist=[]), "remote"),
     "a required claim": (ops(GROUPS), ops(), "remote"),
     "a claim that a placeholder still needs": (rule(WITH_MAIL, SUB, MAIL), rule(WITH_MAIL, SUB), "remote"),
     "the first of two teams": (ops(among("a"), among("b")), ops(among("b")), "remote"),
@@ -104,7 +106,7 @@ STATED = {
     "a value that moves": ([ops(among("a"), outside("b", "c"))], [ops(among("a", "b"), outside("c"))]),
     "a pattern for everyone": ([ops(among("a"))], [ops(among("^.*$", **REGEX))]),
     "an exclusion of nobody": ([ops(outside("a"))], [ops(outside(""))]),
-    "an empty whitelist": ([claimed(whitelist=["a"])], [claimed(whitelist=[])]),
+    "a whitelist of everything": ([claimed(whitelist=["a"])], [claimed(whitelist=["^.*$"], **REGEX)]),
     "an empty blacklist": ([claimed(blacklist=["a"])], [claimed(blacklist=[])]),
     "a whitelist for a blacklist": ([claimed(blacklist=["a"])], [claimed(whitelist=["b"])]),
     "regex: false": ([ops(outside("^a", **REGEX))], [ops(outside("^a", regex=False))]),
@@ -326,6 +328,17 @@ def test_another_entity_id_is_held():
     accepted, declared = (KIND.parse(saml(idpEntityID=name)) for name in ("urn:one", "urn:other"))
 
     assert gate(held(accepted, declared)).held.fields == ("spec.saml.idpEntityID",)
+
+
+@pytest.mark.parametrize(
+    ("claim", "paths"), [("OIDC-preferred_username", ["spec.oidc.scopes"]), ("OIDC-email_verified", [])]
+)
+def test_standard_scope_of_a_claim_stays_requested(claim, paths):
+    rules = [ops(among("a", claim=claim))]
+
+    edits = lost_lines(backend(rules), backend(rules, scopes=["openid", "email"]))
+
+    assert [edit.path for edit in edits] == paths
 
 
 @pytest.mark.parametrize(("claim", "paths"), [("MAIL", ["spec.saml.forwardAttributes"]), ("UID", []), ("TYPO", [])])

@@ -141,3 +141,16 @@ def test_stored_rule_blocks_no_update():
     assert errors(stored, None) == ["spec.mappings[0].local[0].user.name"]
     assert errors(stored, stored) == []
     assert errors(manifest("OIDC-sub", "OIDC-email"), stored) == ["spec.mappings[1].local[0].user.name"]
+
+
+@pytest.mark.parametrize(
+    ("lists", "refused"),
+    [
+        ({"anyOneOf": []}, ["remote[1].anyOneOf"]),
+        ({"whitelist": []}, ["remote[1].whitelist"]),
+        ({"notAnyOf": []}, []),
+        ({"anyOneOf": [], "whitelist": ["staff"]}, []),
+    ],
+)
+def test_empty_list_of_allowed_values_is_refused(lists, refused):
+    assert judged(rule(USER, SUB, GROUPS | lists))[0] == refused

@@ -6,6 +6,7 @@ Such an edit is held back, because a bad merge looks the same. Stating the defau
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from moorage.core.edits import Edit
 from moorage.keystone.backend.settings.federation.claim_names import bare_name
@@ -16,6 +17,12 @@ from moorage.keystone.types.federation import DEFAULT_SCOPES
 
 from .lost_qualifiers import restore_qualifiers
 from .provider_defaults import omitted_settings
+
+_STANDARD_CLAIMS: Final = {
+    "profile": ("preferred_username", "name", "given_name", "family_name", "nickname"),
+    "email": ("email_verified",),
+}
+"""The claims that OpenID Connect ties to a scope of another name, and that rules commonly read."""
 
 
 def lost_lines(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
@@ -41,13 +48,14 @@ def _lost_ownership(old: KeystoneIdentityBackend, new: Spec) -> Iterator[Edit]:
 
 
 def _lost_scopes(old: Spec, new: Spec) -> Iterator[Edit]:
-    """Yield the scopes that nothing replaces although a rule still reads the claim of the same name, such as groups."""
+    """Yield the scopes that nothing replaces although a rule still reads one of their claims, such as groups."""
     if old.oidc is None or new.oidc is None:
         return
 
     is_stated = new.oidc.scopes != DEFAULT_SCOPES and any(scope not in old.oidc.scopes for scope in new.oidc.scopes)
     claims = {bare_name(remote.type).lower() for rule in new.mappings or () for remote in rule.remote}
-    lost = ", ".join(sorted(claims.intersection(old.oidc.scopes).difference(new.oidc.scopes)))
+    removed = sorted(set(old.oidc.scopes).difference(new.oidc.scopes))
+    lost = ", ".join(scope for scope in removed if claims.intersection((scope, *_STANDARD_CLAIMS.get(scope, ()))))
     if lost and not is_stated:
         effect = "the provider may stop sending these claims, and users then stop matching the rules that read them"
         yield Edit("spec.oidc.scopes", f"requesting {lost}", "", effect)

@@ -39,7 +39,7 @@ _REPLACED_BY: Final = {
 _ADMITS_ALL: Final = {
     "any_one_of": 'regex: true and anyOneOf: ["^.*$"]',
     "not_any_of": 'notAnyOf: [""]',
-    "whitelist": "whitelist: []",
+    "whitelist": 'regex: true and whitelist: ["^.*$"]',
     "blacklist": "blacklist: []",
 }
 _EXCLUSIONS: Final = ("not_any_of", "blacklist")
@@ -195,11 +195,11 @@ def _is_same_list(old: MappingRemote, new: MappingRemote) -> bool:
 
 
 def _weakened(path: str, old: MappingRemote, new: MappingRemote, *, states_values: bool) -> Edit | None:
-    """Describe a lost `regex`, or values that an exclusion loses while the rule gains none."""
-    if not _values(new):
-        return None
-
+    """Describe a lost `regex`, a last allowed value, or values that an exclusion loses while the rule gains none."""
     is_exclusion = _kind(old) in _EXCLUSIONS
+    if not _values(new):
+        return None if is_exclusion else _removed(path, old)
+
     kept = set(_values(old)) & set(_values(new))
     needs_regex = any(is_exclusion or _PATTERN_SYNTAX.search(value) for value in kept)
     if old.regex and new.regex is None and needs_regex:

@@ -8,7 +8,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.settings.assignments import assignments_of
 from moorage.keystone.mapping.dangers import Choice, Kind, open_choices, selects_users
 from moorage.keystone.mapping.references import Reference, references_in
-from moorage.keystone.mapping.rules import ANY_VALUE, keystone_rules
+from moorage.keystone.mapping.rules import ALLOWING_LISTS, ANY_VALUE, LISTS, keystone_rules
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal
 from moorage.schema.fielderror import FieldError, invalid
@@ -16,12 +16,27 @@ from moorage.schema.review import Finding
 
 
 def check(spec: Spec) -> Iterator[Finding]:
+    yield from _empty_lists(spec)
+
     for number, rule in enumerate(keystone_rules(spec.mappings)):
         path = f"spec.mappings[{number}]"
         yield from (_finding(path, choice) for choice in open_choices(rule) if choice.reaches_default_domain)
 
         if _gives_admin(spec, rule) and not any(map(selects_users, rule["remote"])):
             yield f"{path}.remote: no anyOneOf selects users, so every user of the provider gets the admin role"
+
+
+def _empty_lists(spec: Spec) -> Iterator[FieldError]:
+    """Refuse an empty list of allowed values. It reads as "nobody", but is left out, so it would admit everyone."""
+    for number, rule in enumerate(spec.mappings or ()):
+        for index, entry in enumerate(rule.remote):
+            is_unconditional = not any(getattr(entry, name) for name in LISTS)
+
+            for name in ALLOWING_LISTS:
+                if is_unconditional and getattr(entry, name) is not None:
+                    path = f"spec.mappings[{number}].remote[{index}].{entry.alias_of(name)}"
+                    fix = f'To allow nobody, delete the rule. To allow all, write regex: true and ["{ANY_VALUE}"]'
+                    yield invalid(path, "[]", f"an empty list would allow every value. {fix}")
 
 
 def refusals(spec: Spec) -> list[FieldError]:
