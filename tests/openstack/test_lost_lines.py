@@ -64,6 +64,7 @@ def test_other_lines_of_the_edit_are_applied():
         pytest.param({DELETE: "role:admin", "volume:get": "!"}, {}, [DELETE, "volume:get"], id="lost"),
         pytest.param({DELETE: "role:admin"}, {DELETE: "role:reader"}, [], id="stated"),
         pytest.param({DELETE: "!", "volume:get": "!"}, {DELETE: "!"}, ["volume:get"], id="one-of-two"),
+        pytest.param({"a": "!", DELETE: "!"}, {}, [DELETE], id="after-a-helper"),
         pytest.param({DELETE: "@", "volume:get": "!"}, {}, ["volume:get"], id="allowed-everyone"),
         pytest.param({"a": "role:x", DELETE: "rule:a"}, {DELETE: "role:admin"}, [], id="unused-helper"),
         pytest.param({"a": "role:x", DELETE: "not rule:a"}, {DELETE: "not rule:a"}, ["a"], id="used-helper"),

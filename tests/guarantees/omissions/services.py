@@ -113,8 +113,8 @@ class OnMachine(Example):
 
     async def delete(self):
         await self.api.client.delete(self.kind.resource, self.key)
-        await self.api.gone(resources.DEPLOYMENTS, self.name)
-        await self.api.gone(resources.SERVICES, self.name)
+        for resource in (self.kind.resource, resources.DEPLOYMENTS, resources.SERVICES):
+            await self.api.gone(resource, self.name)
 
 
 class Keystone(OnMachine):
