@@ -3,6 +3,7 @@
 import json
 from contextlib import asynccontextmanager
 from copy import deepcopy
+from uuid import uuid4
 
 from tests.crashpoints import cached_context, reconcile_until_stable
 from tests.fakes.pocketid import Fake, serving
@@ -170,7 +171,8 @@ class Group(OnServer):
     removed = {"former", "claim role"}
 
     async def populate(self):
-        for name in ("referenced", "named", "former"):
+        await self.harness.create("User", "referenced", userID=str(uuid4()))  # finds its user after a forced deletion
+        for name in ("named", "former"):
             await self.harness.create("User", name)
 
         users = {"userRefs": [{"name": "referenced"}, {"name": "former"}], "usernames": ["named"]}

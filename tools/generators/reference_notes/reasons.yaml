@@ -200,7 +200,6 @@ ObjectsLeft: The instance was deleted, so Moorage can no longer delete the liste
 IssuerMismatch: The server's issuer differs from the one in the clients' Secrets, so applications reject its tokens. Make `external.url` match it.
 AwaitingFirstUser: The deployed server has no user, so its first visitor would become administrator. [Declare one](../guides/pocketid-instance.md#create-an-administrator).
 NamespacesNotListed: Other namespaces [were using the instance or API](pocketid.md#share-an-instance) without being listed. Add the line in the message to the manifest.
-RestrictionKept: The user or client is [more restricted in Pocket-ID](pocketid.md#restrictions-that-stay) than in the manifest, and stays so. The message shows how to keep or lift that.
 InstanceFailing: The resource's PocketIDInstance is failing. Read that instance's status.
 Reconciled: The object in Pocket-ID matches the manifest.
 UserCreated, UserUpdated, UserDeleted: Moorage made this change to the user in Pocket-ID.
