@@ -15,6 +15,7 @@ from moorage.core.meta import Key
 from moorage.pocketid.instance.report import REASONS
 from moorage.pocketid.types.instance import KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.user import KIND as USER
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 NAMESPACE = "identity"
@@ -38,9 +39,9 @@ async def test_page_commands_succeed(page: str, reader: Reader) -> None:
         await reader.run(command)
     async with cloud(reader.up.kubeconfig) as api:
         found = Cloud(api.client, NAMESPACE)
-        if page != DEPLOYED[0]:  # only the example has a client
-            await found.client.delete(CLIENT.resource, Key(NAMESPACE, "wiki"))
-            await found.gone(CLIENT.resource, "wiki")
+        dependent, name = (USER.resource, "ada") if page == DEPLOYED[0] else (CLIENT.resource, "wiki")
+        await found.client.delete(dependent, Key(NAMESPACE, name))
+        await found.gone(dependent, name)
         await found.client.delete(KIND.resource, Key(NAMESPACE, "main"))
         await found.gone(KIND.resource, "main")
 

@@ -8,7 +8,17 @@ from typing import Any
 import pytest
 
 from moorage.core.meta import Key
-from moorage.pocketid.tenancy.selection import NotSelected, Selected, bound_instance, is_ready, same_server, select
+from moorage.pocketid.migrations import namespaces_to_record
+from moorage.pocketid.tenancy.selection import (
+    NotSelected,
+    Selected,
+    applies_to,
+    bound_instance,
+    home_instance,
+    is_ready,
+    same_server,
+    select,
+)
 from moorage.pocketid.types.references import BoundInstance, LabelSelector
 
 PROD = LabelSelector(match_labels={"env": "prod"})
@@ -183,3 +193,19 @@ def test_instance_is_not_ready_after_its_url_changes() -> None:
     assert not is_ready(obj)
     obj["status"]["url"] = "https://id.example.org/"
     assert is_ready(obj)
+
+
+@pytest.mark.parametrize(("bound", "is_allowed"), [(BOUND, True), (None, False)])
+def test_instance_that_has_recorded_nothing_yet_allows_only_its_dependents(bound, is_allowed):
+    unrecorded = instance("test", allowed=None) | {"status": {"url": BOUND.url}}
+    status = {"instance": bound.to_wire()} if bound else {}
+    resource = {"metadata": {"namespace": "apps"}, "spec": {}, "status": status}
+
+    assert isinstance(select(None, "apps", [unrecorded], bound), Selected) is is_allowed
+    assert applies_to(resource, unrecorded) is is_allowed
+    assert (home_instance(resource, [unrecorded]) is not None) is is_allowed
+
+
+def test_declared_namespaces_are_not_recorded():
+    unrecorded = instance("test") | {"spec": {"adminNamespaces": ["ops"]}, "status": {"url": BOUND.url}}
+    assert namespaces_to_record(unrecorded, lambda: ["id", "ops", "apps"]) == ["apps"]

@@ -157,7 +157,7 @@ moorage/http/client.py:
   functions: [_attempt]
 moorage/pocketid/user/decide.py:
   tests: [tests/pocketid/lifecycle/test_retained_user.py]
-  functions: [record_return, user_was_read, _is_editable, mark_retained_user, remove_access]
+  functions: [record_return, user_was_read, _editable_user, mark_retained_user, remove_access]
 moorage/pocketid/user/retention.py:
   tests: [tests/pocketid/lifecycle/test_retained_user.py]
 moorage/pocketid/user/authorization.py:
@@ -167,7 +167,7 @@ moorage/pocketid/user/authorization.py:
 moorage/pocketid/oidcclient/registration/restrictions.py:
   tests: [tests/pocketid/oidcclient/test_restrictions.py, tests/pocketid/oidcclient/test_takeover.py]
 moorage/pocketid/migrations.py:
-  tests: [tests/pocketid/test_namespaces.py]
+  tests: [tests/pocketid/test_selection.py, tests/pocketid/test_namespaces.py]
 moorage/pocketid/tenancy/namespaces.py:
   tests: [tests/pocketid/test_selection.py, tests/pocketid/test_namespaces.py]
   functions: [admits]

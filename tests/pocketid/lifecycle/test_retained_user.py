@@ -3,6 +3,8 @@
 import pytest
 from tests.fakes.pocketid.model import STATIC_OWNER
 
+from moorage.core.meta import Key
+from moorage.kube.resources import SECRETS
 from moorage.pocketid.user.controller import CONTROLLER
 from moorage.pocketid.user.retention import DISABLED_FOR
 from moorage.runtime.late_requests import LateRequests
@@ -151,6 +153,42 @@ async def test_user_that_the_directory_has_taken_over_is_reported(env):
     user.ldap_id = "uid=ada"
 
     assert await remove(env) == ("Warning", "LeftBehind")
+    assert user.claims == []
+
+
+async def test_deletion_waits_for_the_operators_key(env):
+    await create_ready(env)
+    await env.client.delete(SECRETS, Key(env.namespace, "api-key"))
+
+    await env.delete(KIND, NAME)
+    assert (await env.reconcile_once(NAME)).reason == "APIClientNotReady"
+
+
+async def test_orphan_is_released_during_an_outage(env):
+    await create_ready(env, deletionPolicy="Orphan")
+    await env.set_instance_ready(up=False)
+
+    assert await remove(env) == ("Normal", "Retained")
+
+
+async def test_deletion_finishes_if_the_user_is_gone(env):
+    env.fake.store.delete_user((await create_ready(env)).id)
+
+    assert await remove(env) == ("Normal", "Retained")
+
+
+async def test_user_who_is_deleted_is_not_edited_first(env):
+    user = await create_ready(env, deletionPolicy="Delete")
+    user.settings["isAdmin"] = True
+    await env.set_status(KIND, NAME, userID=None)
+
+    assert await writes_of_a_deletion(env) == ["DELETE"]
+
+
+async def test_another_claim_is_no_mark(env):
+    add_user(env, NAME, "ada@example.org").claims = [("note", f"{env.namespace}/{NAME} uid")]
+
+    assert await apply_again(env, customClaims=[]) == "False/AdoptionBlocked"
 
 
 async def writes_of_a_deletion(env, *, expects_late_request=True):
@@ -186,8 +224,9 @@ async def test_orphaned_user_is_not_written(env):
     assert await writes_of_a_deletion(env, expects_late_request=False) == []
 
 
-async def test_user_that_could_not_be_read_again_is_not_written(env):
-    user = await create_ready(env, disabled=True)
+@pytest.mark.parametrize("policy", ["Retain", "Orphan"])
+async def test_user_that_could_not_be_read_again_is_not_written(env, policy):
+    user = await create_ready(env, disabled=True, deletionPolicy=policy)
     user.settings["disabled"] = False
     env.fake.faults.add("status", method="GET", path="/api/users/*", status=403, times=-1)
     assert await writes_of_a_deletion(env) == []

@@ -6,6 +6,7 @@ whoever sets a user's email address receives their login codes.
 
 from __future__ import annotations
 
+from moorage.pocketid.rest.models import User
 from moorage.pocketid.tenancy.authorization import adoption_remedies, deny_if_untrusted, ownership_marker
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import ADOPT
@@ -37,11 +38,10 @@ def was_created_here(state: UserState) -> bool:
     return derived or user.display_name == ownership_marker(state) or state.own_mark is not None
 
 
-def is_namesake(state: UserState) -> bool:
+def is_namesake(state: UserState, user: User) -> bool:
     """Whether the user only shares a username or email address with a resource that has not asked to adopt them."""
-    user = state.found
     resource = state.resource
-    if user is None or state.created or was_created_here(state):
+    if was_created_here(state):
         return False
     is_named_by_id = user.id in (resource.spec.user_id, resource.status.user_id)
     return not is_named_by_id and resource.metadata.annotations.get(ADOPT) != "true"

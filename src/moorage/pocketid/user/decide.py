@@ -30,7 +30,7 @@ from moorage.pocketid.lifecycle.rules import (
     record_ownership,
 )
 from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
-from moorage.pocketid.rest.models import STATIC_KEY_OWNER, nfc
+from moorage.pocketid.rest.models import STATIC_KEY_OWNER, User, nfc
 from moorage.pocketid.restrictions import RESTRICTION_KEPT
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import ADOPT
@@ -102,7 +102,7 @@ def secrets_are_ours(state: UserState) -> Decision[Plan]:
 
 def adoption_is_requested(state: UserState) -> Decision[Plan]:
     """Leave a namesake alone. They would keep their passkeys, and get the access that the spec gives someone else."""
-    if state.found is None or not is_namesake(state):
+    if state.found is None or not is_namesake(state, state.found):
         return None
     message = (
         f"user {state.found.username!r} (id {state.found.id}) already has this username or email address. If that is"
@@ -135,9 +135,10 @@ def record_creation(state: UserState) -> Decision[Plan]:
 
 def record_return(state: UserState) -> Decision[Plan]:
     """Record that Moorage created a retained user, before their mark is removed."""
-    if state.found is None or state.own_mark is None or state.resource.status.created_user_id == state.found.id:
+    user = state.found if state.own_mark else None
+    if user is None or state.resource.status.created_user_id == user.id:
         return None
-    return PatchStatus((("createdUserID", state.found.id),), "the resource has returned")
+    return PatchStatus((("createdUserID", user.id),), "the resource has returned")
 
 
 def record_disabling(state: UserState) -> Decision[Plan]:
@@ -253,24 +254,23 @@ def user_was_read(state: UserState) -> Decision[Plan]:
     return instance_is_ready(state) or client_is_available(state) or lookup_succeeded(state)
 
 
-def _is_editable(state: UserState) -> bool:
-    user = state.owned
-    if user is None or user.ldap_id or state.lookup_failure:
-        return False
-    return not reject_static_key_owner(state) and not denial_reason(state)
+def _editable_user(state: UserState) -> User | None:
+    if state.lookup_failure or reject_static_key_owner(state) or denial_reason(state):
+        return None
+    return state.owned
 
 
 def mark_retained_user(state: UserState) -> Decision[Plan]:
     """Mark the user before disabling them, because afterwards it is unknown who did that."""
-    user = state.found
-    if user is None or not state.disables_on_deletion or not _is_editable(state) or state.own_mark:
+    user = _editable_user(state)
+    if user is None or user.ldap_id or not state.disables_on_deletion or state.own_mark:
         return None
     return SetClaims(user.id, (*without_marks(user.claims), new_mark(user, state.resource)))
 
 
 def remove_access(state: UserState) -> Decision[Plan]:
     """Disable a retained user. One who is only released is disabled or demoted if a late request has undone that."""
-    return settings_are_current(state) if state.retains and _is_editable(state) else None
+    return settings_are_current(state) if state.retains and _editable_user(state) else None
 
 
 def _retention_event(state: UserState) -> Event:
