@@ -15,14 +15,14 @@ EXAMPLES = [example for module in MODULES for example in module.EXAMPLES]
 UNJUDGED = {kind: reasons for module in MODULES for kind, reasons in module.UNJUDGED.items()}
 
 
-@pytest.mark.parametrize("kind", [kind for kind in KINDS if kind.kind in UNJUDGED], ids=lambda kind: kind.kind)
+@pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.kind)
 def test_every_field_is_judged_or_listed_with_a_reason(kind):
     examples = [example for example in EXAMPLES if example.kind is kind]
     assert examples, "add an Example for this kind"
 
     judged = {path for example in examples for path in written_fields(example.spec)}
     others = [path for path in declared_fields(spec_schema(kind.crd())) if path not in judged]
-    listed = " ".join(UNJUDGED[kind.kind].values()).split()
+    listed = " ".join(UNJUDGED.get(kind.kind, {}).values()).split()
 
     unclassified = [path for path in others if not any(covers(entry, path) for entry in listed)]
     assert not unclassified, f"set these in an example, or list them in UNJUDGED: {' '.join(unclassified)}"

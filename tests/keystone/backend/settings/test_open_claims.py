@@ -154,3 +154,7 @@ def test_stored_rule_blocks_no_update():
 )
 def test_empty_list_of_allowed_values_is_refused(lists, refused):
     assert judged(rule(USER, SUB, GROUPS | lists))[0] == refused
+
+
+def test_backend_without_rules_is_admitted():
+    assert open_claims.refusals(backend(None).spec) == []
