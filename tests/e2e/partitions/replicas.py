@@ -26,7 +26,7 @@ def source_of(release, folder):
     if not release:
         return ROOT / "src"
 
-    archive = subprocess.check_output(["git", "archive", COMMITS[release], "src"], cwd=ROOT)
+    archive = subprocess.check_output(["git", "archive", COMMITS[release], "src", "packages"], cwd=ROOT)
     folder.mkdir()
     subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
     return folder / "src"

@@ -47,8 +47,19 @@ async def test_existing_route_stays_and_the_missing_user_is_reported(site):
     await site.apply("User", "root", {"deletionPolicy": "Delete"})
     await site.settle()
     await site.remove("User", "root")
+    await site.settle()
     await site.edit(route={"hostnames": ["login.example.org"]})
     await site.settle()
 
     assert (await site.get(HTTP_ROUTES, NAME))["spec"]["hostnames"] == ["login.example.org"]
     assert "PocketIDUser" in (await site.ready_status())[1]
+
+
+async def test_server_without_a_route_of_ours_is_not_polled(site):
+    await site.edit(route=None)
+    assert (await site.drive()).after > 5
+
+    external = {"url": site.url, "apiKeySecretRef": {"name": "id-static-api-key", "key": "token"}}
+    await site.apply("Instance", "external", {"external": external, "route": ROUTE})
+    await site.settle()
+    assert "route" not in (await site.ready("Instance", "external"))[1]

@@ -1,7 +1,11 @@
 """A restriction in Pocket-ID stays until the spec asks to lift it."""
 
+from types import SimpleNamespace
+
 import pytest
 
+from moorage.pocketid.oidcclient.registration.restrictions import consent_of, restrictions_of
+from moorage.pocketid.oidcclient.state import Groups
 from moorage.pocketid.types.oidcclient import KIND
 
 from .harness import KEY, group_restriction
@@ -95,3 +99,44 @@ async def test_groups_set_in_pocket_id_stay_until_the_client_is_opened(tenant_en
 
     await env.edit(allowedUserGroups=[])
     assert await settled(env, "isGroupRestricted") == (False, "True/Reconciled")
+
+
+def state_of(spec, groups=()):
+    client = KIND.parse({"metadata": {"name": "wiki"}, "spec": spec})
+    return SimpleNamespace(client=client, groups=Groups(ids=groups), annotations={})
+
+
+PROTECTED = {**IDENTITY, "replayProtection": True}
+REPLAY = ("federatedIdentities[0].replayProtection", "true", "false")
+
+
+@pytest.mark.parametrize(
+    ("spec", "server", "expected"),
+    [
+        ({}, {"isGroupRestricted": True}, []),  # a group lists the client
+        ({"isPublic": True}, {"pkceEnabled": True}, []),
+        ({"isPublic": True}, {"requiresReauthentication": True}, [("requiresReauthentication", "true", "false")]),
+        ({}, {"accessTokenDurationMinutes": 0}, []),
+        ({}, {"accessTokenDurationMinutes": 1}, [("accessTokenDurationMinutes", "1", "60")]),
+        ({"federatedIdentities": [IDENTITY]}, {"identities": [PROTECTED]}, [REPLAY]),
+        ({"federatedIdentities": [IDENTITY]}, {"identities": [IDENTITY]}, []),
+        ({"federatedIdentities": [PROTECTED]}, {"identities": [PROTECTED]}, []),
+        ({"federatedIdentities": [IDENTITY]}, {"identities": [PROTECTED | {"subject": "other"}]}, []),
+    ],
+)
+def test_only_a_stricter_setting_is_a_restriction(spec, server, expected):
+    client = SimpleNamespace(
+        raw=server,
+        is_public=False,
+        is_group_restricted=server.get("isGroupRestricted"),
+        federated_identities=server.get("identities", ()),
+    )
+    found = restrictions_of(state_of(spec, groups=("staff",)), client)
+    assert [(item.path, item.current, item.default) for item in found] == expected
+
+
+def test_only_a_written_default_is_stated():
+    identities = [PROTECTED, {"issuer": "https://ci.example.org", "replayProtection": False}]
+    assert consent_of(state_of({"federatedIdentities": identities})).stated == {
+        "replayProtection https://ci.example.org"
+    }

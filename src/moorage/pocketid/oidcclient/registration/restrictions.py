@@ -68,5 +68,4 @@ def _stated_defaults(spec: Spec) -> Iterator[str]:
 
 
 def kept_restrictions(state: ClientState, client: Client | None) -> list[Restriction]:
-    restrictions = [] if client is None else list(restrictions_of(state, client))
-    return consent_of(state).kept(restrictions) if restrictions else []
+    return [] if client is None else consent_of(state).kept(restrictions_of(state, client))
