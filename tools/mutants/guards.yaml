@@ -324,11 +324,22 @@ moorage/delegation/migrations.py:
   tests: [tests/delegation/test_migrations.py]
 moorage/delegation/controller/omissions.py:
   tests: [tests/delegation/controller/test_defaults.py]
+  equivalent:
+    - reason: Every caller has a client. The check is for the type checker.
+      mutants:
+        - "_unforced_limits: if state.client is None or is_forced(state.service.metadata.annotations, _revision(state)): -> if is_forced(state.service.metadata.annotations, _revision(state)):"
+    - reason: The length of a revision does not matter.
+      mutants:
+        - "_revision: return f'{metadata.generation}-{json_digest(metadata.uid)[:8]}' -> return f'{metadata.generation}-{json_digest(metadata.uid)[:9]}'"
 moorage/delegation/controller/deletion.py:
   tests: [tests/delegation/controller/test_defaults.py]
 moorage/delegation/controller/decide.py:
   tests: [tests/delegation/controller/test_defaults.py]
-  functions: [_finalize, _is_adopted, _is_inherited]
+  functions: [_finalize, _is_inherited]
+  equivalent:
+    - reason: A missing client is not owned. The check is for the type checker.
+      mutants:
+        - "_finalize: if client is None or not state.owned or client.description in (retained_marker(service), disabled_marker(service)): -> if not state.owned or client.description in (retained_marker(service), disabled_marker(service)):"
 moorage/delegation/grants/limits.py:
   tests: [tests/delegation/tokens/test_redemption_rules.py]
 moorage/delegation/grants/inheritance.py:

@@ -72,6 +72,25 @@ async def test_grant_works_again_when_the_resource_returns(cluster, policy, afte
     assert (await cluster.reconcile(), await cluster.redeem()) == ("Registered", UNPRIVILEGED)
 
 
+async def test_delete_policy_waits_until_the_client_is_deleted(cluster, start_operator):
+    await cluster.register(deletionPolicy="Delete")
+    await cluster.delete_secret()
+    assert await (await start_operator()).delete() == "SecretNotFound"
+
+    cluster.ctx.cache.note(KIND.resource, await cluster.kube.get(KIND.resource, KEY))
+    assert (await cluster.reconcile(), await cluster.client()) == (None, None)
+
+
+@pytest.mark.parametrize("policy", ["Retain", "Delete"])
+async def test_deletion_leaves_a_foreign_client_alone(cluster, policy):
+    await cluster.service.register("nova")
+    before = await cluster.client()
+    await cluster.create(deletionPolicy=policy, maxRoles=["missing"])
+    assert await cluster.reconcile() == "ClientNotOwned"
+
+    assert (await cluster.delete(), await cluster.client()) == (None, before)
+
+
 async def test_deletion_disables_a_client_whose_description_was_edited(cluster):
     await cluster.register()
     await cluster.service.update("nova", description="edited")

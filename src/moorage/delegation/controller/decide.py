@@ -34,7 +34,7 @@ def decide(state: Observed) -> Write | Outcome | Finalized:
 
 def _finalize(state: Observed) -> Write | Outcome | Finalized:
     service = state.service
-    effect = effect_of(service.spec.deletion_policy, adopted=_is_adopted(state))
+    effect = effect_of(service.spec.deletion_policy, service.metadata.annotations.get(ADOPT), service.status.client_id)
     if effect is Effect.DELETE:
         return state.failure or (Write("Deleted") if state.owned else Finalized(state.events))
 
@@ -50,11 +50,6 @@ def _finalize(state: Observed) -> Write | Outcome | Finalized:
     if disables and client.enabled:
         return Write("Updated", {"enabled": False, "description": disabled_marker(service)})
     return Write("Updated", {"description": retained_marker(service)})
-
-
-def _is_adopted(state: Observed) -> bool:
-    client_id = state.client.client_id if state.client else state.service.status.client_id
-    return client_id is not None and state.service.metadata.annotations.get(ADOPT) == client_id
 
 
 def _is_inherited(state: Observed, client: Client) -> bool:

@@ -15,16 +15,17 @@ class Effect(Enum):
     RELEASE = "leaves the client in the delegation service and its grants working"
 
 
-def effect_of(policy: str, *, adopted: bool) -> Effect:
+def effect_of(policy: str, adopted_id: str | None, client_id: str | None) -> Effect:
+    """`adopted_id` is the value of the adopt annotation, and `client_id` the ID in the status, if there is one."""
     if policy == "Delete":
         return Effect.DELETE
-    if policy == "Orphan" or adopted:  # an adopted client worked before the resource existed
+
+    is_adopted = bool(adopted_id) and (not client_id or client_id == adopted_id)
+    if policy == "Orphan" or is_adopted:  # an adopted client worked before the resource existed
         return Effect.RELEASE
     return Effect.DISABLE
 
 
 def describe_deletion(obj: JsonObject) -> str:
-    """Describe the effect for a stored resource, or for a manifest, which has no status."""
-    named = text_at(obj, "metadata", "annotations", ADOPT)
-    adopted = bool(named) and text_at(obj, "status", "clientID") in ("", named)
-    return effect_of(text_at(obj, "spec", "deletionPolicy"), adopted=adopted).value
+    adopted_id = text_at(obj, "metadata", "annotations", ADOPT)
+    return effect_of(text_at(obj, "spec", "deletionPolicy"), adopted_id, text_at(obj, "status", "clientID")).value
