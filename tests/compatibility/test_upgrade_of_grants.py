@@ -68,7 +68,8 @@ def github():
 
 @pytest.fixture
 async def node(cloud, earlier, github, tmp_path):
-    async with workloads.serving_keys(github, tmp_path) as keys, aiohttp.ClientSession() as session:
+    connector = aiohttp.TCPConnector(force_close=True)  # no connection outlives a restart
+    async with workloads.serving_keys(github, tmp_path) as keys, aiohttp.ClientSession(connector=connector) as session:
         with etcd(tmp_path / "etcd") as store:
             sections = {
                 "storage": {"backend": "etcd", "endpoints": store.url, "timeout": 20},

@@ -320,6 +320,9 @@ moorage/delegation/audit/retention_period.py:
     - reason: It only saves writing the same value again.
       mutants:
         - "record_written_period: if options.is_written('audit_retention_days') and days != _recorded(options.audit_directory): -> if options.is_written('audit_retention_days'):"
+moorage/delegation/tokens/rotation.py:
+  tests: [tests/delegation/tokens/test_rotation_rules.py]
+  functions: [withdraws]
 moorage/delegation/migrations.py:
   tests: [tests/delegation/test_migrations.py]
 moorage/delegation/controller/omissions.py:

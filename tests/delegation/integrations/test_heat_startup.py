@@ -53,11 +53,11 @@ def test_an_untested_version_is_refused_if_the_patch_is_demanded(heat, untested_
 
 def test_an_untested_version_starts_unpatched_by_default(heat, untested_version):
     heat.configure("0-base", CONF.replace("patch_engine = true\n", ""))
-
+    heat.configure("0-workers", "[DEFAULT]\nnum_engine_workers = 1\n")
     log = heat.folder / "heat-engine.log"
 
     with running(heat.engine) as engine:
-        engine.wait_until(lambda: re.search(r"Starting \d+ workers", log.read_text()), limit=120)
+        engine.wait_until(lambda: "Starting engine_worker" in log.read_text(), limit=120)
 
     assert re.search(f"WARNING .*unpatched.*{UNSUPPORTED}", log.read_text())
 

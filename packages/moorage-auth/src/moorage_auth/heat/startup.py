@@ -54,7 +54,7 @@ def _patch_engine_if_supported() -> None:
     try:
         _patch_engine()
     except Unsupported as error:
-        LOG.warning("The engine runs unpatched, so a signal for an unusable grant gets 200 and is lost: %s", error)
+        LOG.warning("The engine runs unpatched, so a signal for an unusable grant gets 200 and is lost: %s", str(error))
 
 
 def _patch_engine() -> None:
