@@ -5,8 +5,11 @@ from tests.pocketid.admission import BY_KIND, admit
 from tests.pocketid.site import Site
 
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.kube.resources import PVCS
+from moorage.kube.resources import DEPLOYMENTS, PVCS
+from moorage.pocketid.instance.workload.pods import server_container
+from moorage.pocketid.instance.workload.storage import DATABASE
 from moorage.pocketid.types.instance import KIND
+from moorage.runtime.drift import APPLIED
 
 from .harness import LDAP
 
@@ -106,6 +109,24 @@ async def test_missing_secret_is_no_other_database(env):
     await env.set_secret("db", url="")
     assert await held_fields(env) is None
     assert (await env.ready_status())[0] == "False/SecretNotFound"
+
+
+async def test_missing_optional_secret_does_not_switch_to_sqlite(env):
+    await start(env, {"databaseUrl": {"valueFrom": {"secretKeyRef": {"name": "db", "key": "url", "optional": True}}}})
+
+    await env.set_secret("db", url="")
+    assert await held_fields(env) == ["spec.databaseUrl"]
+
+
+async def test_pod_of_another_operator_is_taken_over_without_force(env):
+    await start(env, POSTGRES)
+    workload = await env.workload()
+    del workload["metadata"]["annotations"][APPLIED]
+    [variable] = (item for item in server_container(workload["spec"]["template"])["env"] if item["name"] == DATABASE)
+    variable["valueFrom"]["secretKeyRef"]["name"] = "theirs"
+    await env.client.replace(DEPLOYMENTS, workload)
+
+    assert await held_fields(env) is None
 
 
 async def test_server_that_never_ran_is_repaired_without_force(env):
