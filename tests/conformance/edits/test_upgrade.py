@@ -34,9 +34,11 @@ from tests.real.process import poll
 
 from moorage.app.machine.run import install
 from moorage.app.systems import KINDS
+from moorage.core.jsoncopy import copied
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.schema.structural import Structural
 
 RELEASE = "0.7.0"
 ALLOWED = ("spec", "allowedNamespaces")
@@ -59,6 +61,15 @@ def changed_fields():
             if path in before and is_atomic(schema) and not is_atomic(before[path]):
                 found.append((next(item for item in manifests if path in filled(item["spec"])), path))
     return found
+
+
+def with_released_defaults(kind_name, spec):
+    """A default that the release has stored stays, even if today's CRD no longer fills it in."""
+    [kind] = (item for item in KINDS if item.kind == kind_name)
+    completed = copied(spec)
+    if completed is not None:
+        Structural.compile(spec_schema(released_crd(kind.resource.group_resource))).default(completed)
+    return completed
 
 
 def originals():
@@ -187,8 +198,10 @@ def test_first_edit_equals_a_new_object(server, edit, force):
         edited = edit(sample, path)
 
         stored = server.apply(edited, force=force, dry_run=True)
+        new = server.create(named(edited, "new"))
 
-        assert stored.spec == server.create(named(edited, "new")).spec, f"{dotted(path)}: {stored.refusal}"
+        stored_spec, new_spec = (with_released_defaults(sample["kind"], item.spec) for item in (stored, new))
+        assert stored_spec == new_spec, f"{dotted(path)}: {stored.refusal}"
 
 
 def test_client_side_apply_empties_its_list(server):
