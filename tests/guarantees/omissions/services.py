@@ -254,7 +254,7 @@ class Cinder(OnCinder):
     spec = {
         **{name: _EXAMPLE[name] for name in ("database", "keystoneEndpoint", "serviceUser")},
         "policyOverrides": {"rules": {"volume:get_all_snapshots": "role:admin"}, "configMapRef": {"name": "policy"}},
-        "extraConfig": {"DEFAULT": {"per_volume_size_limit": "1"}, **FIXED_KEY},
+        "extraConfig": {"DEFAULT": {"quota_backups": "1"}, **FIXED_KEY},
         "backup": {"enabled": True, "ceph": BACKUP_POOL},
     }
     unjudged = {name: _EXAMPLE[name] for name in ("openStackRelease", "image", "messaging", "bootstrap", "api")}
@@ -275,7 +275,7 @@ class Cinder(OnCinder):
             snapshots=reader.call("GET", "/snapshots"),
             backups=reader.call("GET", "/backups"),
             reader_renames=reader.call("PUT", f"/volumes/{self.volume}", {"volume": {"name": "renamed"}}),
-            large_volume=member.create("volume", size=2),
+            second_backup=member.create("backup", volume_id=self.volume),
         )
 
 
