@@ -108,7 +108,9 @@ async def test_client_logs_in_with_the_stored_secret(api: Cloud) -> None:
     assert (await _credentials(api))["issuer_url"] == "https://id.example.org"
     instance = await api.client.get(INSTANCE.resource, api.key("main"))
     assert instance["status"]["version"] == "2.14.0"
-    assert condition(instance, "Ready")[2] == f"Pocket-ID 2.14.0 runs at http://main.{NAMESPACE}.svc:{PORT}"
+    assert condition(instance, "Ready")[2].startswith(
+        f"Pocket-ID 2.14.0 runs at http://main.{NAMESPACE}.svc:{PORT}; the server has no user"
+    )
 
 
 @pytest.mark.case("P1")
