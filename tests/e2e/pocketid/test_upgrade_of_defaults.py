@@ -161,6 +161,6 @@ def test_everybody_keeps_their_access(site, writes_lines):
     poll(lambda: site.reason("User", "id", "bob") == "RestrictionKept", what="the disabled user is reported")
 
     for name in ("ada", "founder"):
-        site.machine.run("delete", "PocketIDUser", name, "-n", "id", "--yes")
+        site.machine.run("delete", "PocketIDUser", name, "-n", "id")
     gone = {"bob at open"} if writes_lines else {"bob at open", "ada at open", "ada at wiki"}
     assert site.access() == before - gone
