@@ -211,6 +211,14 @@ def test_support_bundle_has_other_pods_only_by_name(moorage, served, tmp_path):
     event = job | {"involvedObject": involved, "message": "mounted payroll"}
     call(served, lambda client: client.create(resources.CORE_EVENTS, event))
 
+    deleted = involved | {"apiVersion": BACKENDS.api_version, "kind": BACKENDS.kind, "name": "gone", "uid": "gone"}
+    retained = {
+        "metadata": {"name": "gone", "namespace": "openstack"},
+        "involvedObject": deleted,
+        "message": "password=",
+    }
+    call(served, lambda client: client.create(resources.CORE_EVENTS, retained))
+
     def bundled(*options):
         done = moorage("support-bundle", "-A", "-ojson", *options, "--kubeconfig", served.kubeconfig)
         with tarfile.open(tmp_path / "moorage-support.tar.gz") as archive:

@@ -1,10 +1,15 @@
 """A restored machine writes to no outside system until it is resumed. tests/e2e/one_machine covers its pods."""
 
+from functools import partial
+
 import pytest
+import yaml
+from tests.cli.conftest import EXAMPLE
 from tests.cli.harness import BACKEND, BACKENDS, call, declare
 from tests.cli.pocketid_harness import API_KEY, NAMESPACE, NAMESPACE_OBJECT, Harness, machine
 from tests.fakes.pocketid import Fake, running
 from tests.real.embedded import embedded
+from tests.real.process import poll
 
 from moorage.app.backup.restored_copy import MARKER, pause_if_restored, reaching_outside, restored_resources
 from moorage.app.connection.cluster import kind_named
@@ -12,6 +17,7 @@ from moorage.app.connection.selection import Named
 from moorage.core.meta import Key, key_of
 from moorage.core.pause import PAUSE, is_paused
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.pocketid.types.references import ALLOW_WEAKER
 
 EMBEDDED = {"database": {"embedded": {}}}
 
@@ -33,10 +39,12 @@ def test_rehearsal_does_not_enable_a_leaver(tmp_path):
             env = Harness(fake, url, kubeconfig, tmp_path)
             external = {"url": url, "apiKeySecretRef": {"name": "key", "key": "token"}}
             manifests = [resource("PocketIDInstance", "main", external=external), user]
-            env.apply([NAMESPACE_OBJECT, env.secret("key", token=API_KEY), *manifests])
-            env.wait_until_ready(manifests)
+            removed = resource("PocketIDUser", "gina", email={"value": "gina@example.org"}, deletionPolicy="Delete")
+            env.apply([NAMESPACE_OBJECT, env.secret("key", token=API_KEY), *manifests, removed])
+            env.wait_until_ready([*manifests, removed])
             assert env.moorage("backup", "all.tar.gz", "--data", tmp_path / "data").returncode == 0
 
+            assert env.moorage("delete", "PocketIDUser/gina", "-n", NAMESPACE).returncode == 0
             user["spec"] |= {"disabled": True, "firstName": {"value": "New"}}
             env.apply([user])
             assert env.moorage("wait", "PocketIDUser/ann", "-n", NAMESPACE).returncode == 0
@@ -53,9 +61,17 @@ def test_rehearsal_does_not_enable_a_leaver(tmp_path):
 
         with machine(copy, {}) as env.kubeconfig:
             env.apply([user])
-            assert env.moorage("resume", "--restored").stdout.count("resumed") == 2
+            resume = partial(env.moorage, "resume", "--restored", "-f", "-", given=yaml.safe_dump_all(manifests))
+            resumed = resume()
+            assert resumed.stdout.count("resumed") == 2
             env.wait_until_ready(manifests)
 
+            _, *printed = resumed.stderr.split("`")[1].split()
+            assert env.moorage(*printed).returncode == 0
+            assert "gina" in resume().stdout
+            poll(lambda: "gina" not in env.moorage("get", "PocketIDUser", "-A").stdout, what="the deletion ends")
+
+        assert not [entry for entry in fake.journal.writes() if (entry.method, entry.path) == ("POST", "/api/users")]
         [account] = [item for item in fake.store.users.values() if item.settings["username"] == "ann"]
         assert (account.settings["disabled"], account.settings["firstName"]) == (True, "New")
 
@@ -88,11 +104,12 @@ def test_only_a_self_contained_keystone_and_its_backends_keep_running(spec, runn
 def test_earlier_pause_outlasts_the_resumption(tmp_path, moorage):
     async def restore(client):
         await client.delete(KEYSTONE.resource, Key("openstack", "keystone"))
-        await client.patch(BACKENDS, BACKEND, {"metadata": {"annotations": {PAUSE: "true"}}})
+        await client.patch(BACKENDS, BACKEND, {"metadata": {"annotations": {PAUSE: "true", ALLOW_WEAKER: "true"}}})
 
         (tmp_path / MARKER).touch()
         await pause_if_restored(client, tmp_path)
-        assert len(await restored_resources(client)) == 1
+        [restored] = (await restored_resources(client)).values()
+        assert ALLOW_WEAKER not in restored["metadata"]["annotations"]
 
     async def restart(client):
         await pause_if_restored(client, tmp_path)
@@ -102,5 +119,5 @@ def test_earlier_pause_outlasts_the_resumption(tmp_path, moorage):
     with embedded(tmp_path) as server:
         declare(server, [])
         call(server, restore)
-        assert moorage("resume", "--restored", "--kubeconfig", server.kubeconfig).returncode == 0
+        assert moorage("resume", "--restored", "-f", EXAMPLE, "--kubeconfig", server.kubeconfig).returncode == 0
         call(server, restart)

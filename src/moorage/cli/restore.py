@@ -21,7 +21,7 @@ def command(archive: Path, data: str) -> None:
     The whole archive is verified before anything is written. The data directory must be new or empty. What a machine
     left there after losing its directory is moved to the folder before-restore.
 
-    Resources that write to systems outside the machine start paused, until `moorage resume --restored`.
+    Resources that write to systems outside the machine start paused, until `moorage resume --restored -f FOLDER`.
 
     Example:  moorage restore moorage.tar.gz --data /var/lib/moorage
     """
@@ -39,7 +39,7 @@ def command(archive: Path, data: str) -> None:
         print_note(f"the original machine used these options; add those that suit this host: {dropped}")
     else:
         print_note("add the options of `moorage up` that you need, such as --publish")
-    print_note("resources that write to outside systems start paused, until `moorage resume --restored`")
+    print_note("resources that write to outside systems start paused, until `moorage resume --restored -f FOLDER`")
     print_note(
         "Ceph pools and NFS exports are not restored; with a Cinder, run `moorage cinder audit --compare-storage`"
     )

@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING
 
 import click
 
 from moorage.app.connection.cluster import moorage_kinds, with_client
-from moorage.app.connection.selection import Selection
+from moorage.app.connection.selection import Named, Selection
+from moorage.cli.output import print_warning
 from moorage.cli.selection import resource_arguments
+from moorage.core.meta import is_terminating
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 
 @click.command("resume")
-@resource_arguments(required=False)
-@click.option("--restored", is_flag=True, help="Resume everything that `moorage restore` has paused.")
+@resource_arguments()
+@click.option("--restored", is_flag=True, help="End only the pause of a restore, and list what is still paused by it.")
 def command(selection: Selection, restored: bool) -> None:
     """Reconcile a paused resource again.
 
@@ -25,22 +26,23 @@ def command(selection: Selection, restored: bool) -> None:
 
     Example:  moorage resume KeystoneIdentityBackend/corp -n openstack
     """
-    if restored == bool(selection.kind or selection.manifests) or (selection.kind and selection.name is None):
-        raise click.UsageError("Give either KIND and NAME, -f PATH or --restored")
-
-    with_client(selection.target, _resume_restored if restored else partial(_resume, selection))
-
-
-async def _resume(selection: Selection, client: Client, where: str) -> None:
     from moorage.app.resources.triggers import set_paused
 
-    for named in await selection.resolve(client, where, kinds=moorage_kinds()):
-        await set_paused(client, named, paused=False)
-        click.echo(f"{named.label} resumed")
+    async def work(client: Client, where: str) -> None:
+        resources = await selection.resolve(client, where, kinds=moorage_kinds())
+        if restored:
+            await _resume_restored(client, resources)
+            return
+
+        for named in resources:
+            await set_paused(client, named, paused=False)
+            click.echo(f"{named.label} resumed")
+
+    with_client(selection.target, work)
 
 
-async def _resume_restored(client: Client, _where: str) -> None:
-    """A resource that had been paused before the backup stays paused."""
+async def _resume_restored(client: Client, declared: list[Named]) -> None:
+    """Resume the declared and the deleted resources. Any other may have been removed after the backup."""
     from moorage.app.backup.restored_copy import restored_resources
     from moorage.app.resources.triggers import annotate
     from moorage.core.pause import RESTORED, is_paused
@@ -50,6 +52,14 @@ async def _resume_restored(client: Client, _where: str) -> None:
         click.echo("nothing is paused by a restore")
 
     for named, obj in resources.items():
+        if named not in declared and not is_terminating(obj):
+            delete = f"moorage delete {named.label} -n {named.key.namespace} --no-wait"
+            print_warning(
+                f"{named} is not in the manifests, and stays paused. If you removed it after the backup, run `{delete}`"
+                " and then this command again"
+            )
+            continue
+
         await annotate(client, named, obj, {RESTORED: None})
         del obj["metadata"]["annotations"][RESTORED]
         click.echo(f"{named.label} {'stays paused, as it was before the backup' if is_paused(obj) else 'resumed'}")

@@ -34,7 +34,7 @@ def pause_message(obj: JsonObject, related: Iterable[JsonObject | None], *, is_c
     if RESTORED in annotations_of(paused):
         return (
             f"{who} is paused, because it was restored and would write to an outside system;"
-            " once the original has stopped, apply your current manifests and run `moorage resume --restored`"
+            " once the original has stopped, apply your current manifests and run `moorage resume --restored -f FOLDER`"
         )
 
     effect = "its deletion waits" if is_terminating(obj) else "nothing is checked, repaired or rotated"

@@ -164,7 +164,7 @@ async def test_restored_server_starts_only_once_it_is_resumed(moorage_up: Machin
             )
             assert not copy.pods()
 
-            copy.run("resume", "--restored")
+            copy.run("resume", "--restored", "PocketIDInstance/main", "-n", NAMESPACE)
             await _wait_for_service(restored)
             assert await _login(restored) == 200
     finally:

@@ -23,6 +23,7 @@ from moorage.files import sync_directory
 from moorage.keystone.backend.settings.reference import keystone_key, keystone_type
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
+from moorage.pocketid.types.references import ALLOW_WEAKER
 
 MARKER: Final = "restored"
 
@@ -34,7 +35,8 @@ async def pause_if_restored(client: Client, data: Path) -> None:
 
     stored = await _resources(client)
     for named in reaching_outside(stored):
-        await annotate(client, named, stored[named], {RESTORED: "true"})
+        # A temporary consent would lift the restrictions that were set after the backup.
+        await annotate(client, named, stored[named], {RESTORED: "true", ALLOW_WEAKER: None})
 
     (data / MARKER).unlink()
     sync_directory(data)

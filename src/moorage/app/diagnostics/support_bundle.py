@@ -17,7 +17,7 @@ from moorage.app.connection.selection import Named, read
 from moorage.app.resources.status import nothing_declared, states
 from moorage.app.resources.workload_labels import is_from_chart, labelled_owner
 from moorage.app.systems import KINDS
-from moorage.core.meta import JsonObject, Key, ResourceType, key_of, owners_of, text_at
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of, owners_of
 from moorage.core.redaction import redacted, without_secrets
 from moorage.kube import resources
 from moorage.kube.client import Client
@@ -104,12 +104,18 @@ class _Ownership:
 
     def _is_ours(self, resource: ResourceType, obj: JsonObject) -> bool:
         if resource == resources.CORE_EVENTS:
-            return text_at(obj, "involvedObject", "uid") in self.uids
+            subject = obj["involvedObject"]
+            is_of_our_kind = any(_is_of_kind(subject, kind.resource) for kind in KINDS)  # also once it is deleted
+            return is_of_our_kind or subject.get("uid") in self.uids
         if resource not in _OWNERS_FIRST or obj["metadata"]["uid"] in self.uids or is_from_chart(obj):
             return True
         if resource == resources.PVCS and labelled_owner(obj) in self.declared:  # retained data has no owner
             return True
         return any(owner["uid"] in self.uids for owner in owners_of(obj))
+
+
+def _is_of_kind(reference: JsonObject, resource: ResourceType) -> bool:
+    return (reference.get("apiVersion"), reference.get("kind")) == (resource.api_version, resource.kind)
 
 
 async def _logs(client: Client, pods: Sequence[JsonObject]) -> dict[str, str]:

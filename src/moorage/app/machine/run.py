@@ -69,7 +69,7 @@ IMAGES = (
 _RESUME_TIMEOUT = 120.0
 _RESTORED = (
     "restored resources that write to outside systems are paused; `moorage status -A` lists them. Unless this is a"
-    " rehearsal, apply your current manifests and run `moorage resume --restored`"
+    " rehearsal, apply your current manifests and run `moorage resume --restored -f FOLDER`"
 )
 
 
