@@ -28,7 +28,7 @@ while (number := signal.sigwait(numbers)) != signal.SIGTERM:
 print(log_in())
 raise SystemExit(3)
 """
-REPOSITORY = {"repository_id": "74", "repository_owner_id": "65"}
+REPOSITORY = {"repository_id": "74", "repository_owner_id": "65", "ref": "refs/heads/main"}
 
 
 async def test_the_command_logs_in_and_its_exit_code_is_kept(run, url, token_file):

@@ -19,8 +19,8 @@ cases:
   database-password:
     old: {env: [{name: DB_CONNECTION_STRING, value: "postgres://id:old@db/id"}]}
     new: {env: [{name: DB_CONNECTION_STRING, value: "postgres://id:hunter2@db/id"}]}
-  file-backend: {old: {}, new: {fileBackend: database}, warnings: [spec.fileBackend]}
-  sub-path: {old: {}, new: {persistence: {subPath: other}}, warnings: [spec.persistence.subPath]}
+  file-backend: {old: {}, new: {fileBackend: database}, held: [spec.fileBackend]}
+  sub-path: {old: {}, new: {persistence: {subPath: other}}, held: [spec.persistence.subPath]}
   mount-point: {old: {}, new: {persistence: {path: /data}}}
   unquoted-value: {new: {env: [{name: MINE, value: 5}]}, errors: ["spec.env[0].value"]}
   root: {new: {podSecurityContext: {runAsUser: 0}}, warnings: [spec.podSecurityContext.runAsUser]}
