@@ -22,7 +22,11 @@ from moorage.app.systems import KINDS
 from moorage.runtime.diff import json_patch
 
 NO_SAMPLE = {"Cinder": {"spec.database.embedded": "Cinder refuses an embedded database"}}
-IMMUTABLE = {"remove spec.targetClusterRef"}
+REFUSED_AS_EDITS = {
+    "remove spec.targetClusterRef",
+    "remove spec.federatedIdentities.0.publicKeys",
+    "empty spec.federatedIdentities.0.publicKeys",
+}
 """Edits that are refused, although the edited manifest is valid for a new object."""
 
 pytestmark = pytest.mark.timeout(600)
@@ -93,7 +97,7 @@ def apply_on_client(server, edits, expected):
 
 def differences(server, kind, edits):
     """Describe each edit whose result is not that of creating the edited manifest. A spec of None is a refusal."""
-    expected = [None if edit.name in IMMUTABLE else server.create(edit.after).spec for edit in edits]
+    expected = [None if edit.name in REFUSED_AS_EDITS else server.create(edit.after).spec for edit in edits]
 
     for apply in (apply_on_server, apply_on_client):
         try:

@@ -22,6 +22,7 @@ pytestmark = pytest.mark.slow
 
 BATCH = 10
 ON_PURPOSE = (
+    "an empty list would allow every value",
     "a placeholder is {<digits>}", "must have an id or a name", "groups needs the id or the name", "regex needs anyOneOf or notAnyOf",
     "is not a regular expression", "exactly one of id, or name with domain", "control character", "should be at least 1 chars long",
     "must have at least 1 items", "should have at least 1 items", "must match ^[A-Za-z0-9_-]+$",
