@@ -26,7 +26,7 @@ def engine(path, **_):
 
 @pytest.fixture
 def findings(tmp_path, monkeypatch):
-    """Only the services' images have SQLAlchemy, so SQLite's own driver stands in for it."""
+    """Only the services' images have SQLAlchemy, so this test uses SQLite's own driver instead."""
     sqlalchemy = SimpleNamespace(
         engine=SimpleNamespace(make_url=lambda path: SimpleNamespace(query={}, update_query_dict=lambda _: path)),
         exc=SimpleNamespace(DBAPIError=sqlite3.Error),

@@ -1,6 +1,6 @@
 """Keep a restriction in Pocket-ID that only a default of the spec would lift, such as an emergency disable.
 
-A default that stands in the spec is no request either, because the API server of an earlier release may have filled it
+A stored default lifts no restriction either, because the API server of an earlier release may have filled it
 in. It counts once, when it is written. `status.statedDefaults` records the ones that have had their effect.
 """
 
