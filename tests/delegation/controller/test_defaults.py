@@ -167,6 +167,7 @@ async def test_lost_ceiling_is_held_until_it_is_forced(cluster):
     await cluster.edit(maxRoles=["reader"])
 
     assert (await cluster.edit(maxRoles=None), await cluster.redeem()) == ("ChangeHeldBack", "reader")
+    assert cluster.status["heldChange"]["fields"] == ["spec.maxRoles"]
     assert (await cluster.force(), await cluster.redeem()) == ("Registered", UNPRIVILEGED)
 
     await cluster.edit(maxRoles=["reader"])
