@@ -1,4 +1,4 @@
-"""A restored machine writes to no outside system until it is resumed. tests/e2e/one_machine covers its pods."""
+"""A restored machine writes to no outside system until it is resumed. tests/e2e/one_machine covers a real server."""
 
 from functools import partial
 
@@ -14,9 +14,10 @@ from tests.real.process import poll
 from moorage.app.backup.restored_copy import MARKER, pause_if_restored, reaching_outside, restored_resources
 from moorage.app.connection.cluster import kind_named
 from moorage.app.connection.selection import Named
-from moorage.core.meta import Key, key_of
+from moorage.core.meta import Key, key_of, value_at
 from moorage.core.pause import PAUSE, is_paused
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.kube.resources import PODS
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 EMBEDDED = {"database": {"embedded": {}}}
@@ -74,6 +75,49 @@ def test_rehearsal_does_not_enable_a_leaver(tmp_path):
         assert not [entry for entry in fake.journal.writes() if (entry.method, entry.path) == ("POST", "/api/users")]
         [account] = [item for item in fake.store.users.values() if item.settings["username"] == "ann"]
         assert (account.settings["disabled"], account.settings["firstName"]) == (True, "New")
+
+
+def unmountable_pod(instance):
+    """A pod of a PocketIDInstance. Its Secret is missing, so the node admits it without starting a container."""
+    labels = {"app.kubernetes.io/name": "pocket-id", "app.kubernetes.io/instance": instance}
+    spec = {
+        "nodeName": "local",
+        "containers": [{"name": "main", "image": "moorage/host", "command": ["/bin/true"]}],
+        "volumes": [{"name": "files", "secret": {"secretName": "missing"}}],
+    }
+    return {"metadata": {"name": instance, "namespace": NAMESPACE, "labels": labels}, "spec": spec}
+
+
+def waiting_reason(env, name):
+    """Return why the pod's container waits, or None until the node has reported a cause."""
+    pod = call(env, lambda client: client.get(PODS, Key(NAMESPACE, name)))
+    [container] = pod["status"].get("containerStatuses") or [{}]
+    waiting = value_at(container, "state", "waiting") or {}
+    return waiting["reason"] if waiting.get("message") else None
+
+
+@pytest.mark.slow
+def test_pod_is_held_until_its_own_resource_is_resumed(tmp_path):
+    held, admitted = "PodInitializing", "ContainerCreating"
+    fake = Fake("2.17.0")
+
+    with running(fake) as url:
+        external = {"url": url, "apiKeySecretRef": {"name": "key", "key": "token"}}
+        instances = [resource("PocketIDInstance", name, external=external) for name in ("resumed", "paused")]
+        with machine(tmp_path, {}) as kubeconfig:
+            env = Harness(fake, url, kubeconfig, tmp_path)
+            env.apply([NAMESPACE_OBJECT, *instances])
+
+        (tmp_path / "data" / MARKER).touch()
+        with machine(tmp_path, {}) as env.kubeconfig:
+            for name, expected in {"resumed": held, "paused": held, "unrelated": admitted}.items():
+                call(env, lambda client, name=name: client.create(PODS, unmountable_pod(name)))
+                poll(partial(waiting_reason, env, name), what="the pod has a status")
+                assert waiting_reason(env, name) == expected
+
+            assert env.moorage("resume", "PocketIDInstance/resumed", "-n", NAMESPACE).returncode == 0
+            poll(lambda: waiting_reason(env, "resumed") == admitted, what="the pod is admitted", limit=30)
+            assert waiting_reason(env, "paused") == held
 
 
 @pytest.mark.parametrize(
