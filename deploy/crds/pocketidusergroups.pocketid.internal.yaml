@@ -67,7 +67,8 @@ spec:
                   required:
                   - key
                   - value
-                description: Complete list of custom claims for the members' tokens.
+                description: Complete list of custom claims for the members' tokens. If omitted, claims that were set in Pocket-ID
+                  stay, and those that were declared here are removed.
                 maxItems: 128
                 x-kubernetes-list-type: atomic
               users:
@@ -418,6 +419,12 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - key
+              managedClaimKeys:
+                type: array
+                items:
+                  type: string
+                description: Keys of the claims that the spec has declared. Omitting spec.customClaims removes only these.
+                x-kubernetes-list-type: atomic
               allowedOIDCClientIDs:
                 type: array
                 items:

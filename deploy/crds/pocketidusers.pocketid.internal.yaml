@@ -372,7 +372,8 @@ spec:
                   required:
                   - key
                   - value
-                description: Complete list of custom claims for the user's tokens.
+                description: Complete list of custom claims for the user's tokens. If omitted, claims that were set in Pocket-ID
+                  stay, and those that were declared here are removed.
                 maxItems: 128
                 x-kubernetes-list-type: atomic
               apiKeys:
@@ -711,6 +712,12 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - key
+              managedClaimKeys:
+                type: array
+                items:
+                  type: string
+                description: Keys of the claims that the spec has declared. Omitting spec.customClaims removes only these.
+                x-kubernetes-list-type: atomic
               userInfoSecretName:
                 type: string
                 description: Secret with the user's profile and initial login link.

@@ -59,6 +59,7 @@ async def test_group_is_created_with_claims_and_members(env: Harness) -> None:
     assert status == {
         "observedGeneration": 1, "instance": instance, "groupID": group.id, "name": NAME, "friendlyName": "The admins",
         "totalUserCount": 2, "managedUserIDs": sorted([ada, bob]), "customClaims": [{"key": "role", "value": "root"}],
+        "managedClaimKeys": ["role"],
     }  # fmt: skip
     assert [event.reason for event in events] == ["GroupCreated", "GroupUpdated", "GroupUpdated"]
 
@@ -86,7 +87,7 @@ async def test_group_is_adopted_by_normalized_name_and_keeps_its_members(env: Ha
     await env.create(KIND, NAME, name="Cafe\u0301", friendlyName="new", users={"usernames": ["eve"]})
     assert isinstance(await env.settle(NAME, events), Done)
     group, stored = only_group(env), await env.stored(KIND, NAME)
-    assert (group.id, group.friendly, group.claims, group.users) == (existing.id, "new", [], {eve})
+    assert (group.id, group.friendly, group.claims, group.users) == (existing.id, "new", [("theirs", "1")], {eve})
     assert stored is not None
     assert "managedUserIDs" not in stored["status"]
     assert "GroupAdopted" in [event.reason for event in events]
@@ -347,7 +348,7 @@ async def test_recovers_from_every_crash_point(tmp_path: Path) -> None:
         }
         return group.friendly, group.claims, group.users, kept, ready_status(stored)
 
-    assert await every_crash_point(fresh, drive, state) == 11
+    assert await every_crash_point(fresh, drive, state) == 12
 
 
 async def test_client_in_a_disallowed_namespace_does_not_block_deletion(env: Harness) -> None:

@@ -33,7 +33,7 @@ async def test_adoption_waits_until_the_settings_are_declared(env, inherited):
     for _ in range(2):
         outcome = await env.settle(NAME)
         assert (outcome.reason, state(env)) == ("AdoptionBlocked", (True, CLAIMS))
-    assert all(field in outcome.message for field in ("spec.disabled", "spec.customClaims"))
+    assert "spec.disabled" in outcome.message
 
     await env.edit(KIND, NAME, disabled=True, customClaims=[{"key": "tier", "value": "restricted"}])
     assert isinstance(await env.settle(NAME), Done)
@@ -47,7 +47,13 @@ async def test_adoption_waits_until_the_settings_are_declared(env, inherited):
 async def test_the_annotation_accepts_the_change(env):
     await env.annotate(KIND, NAME, allow_weaker_settings="true")
     assert isinstance(await env.settle(NAME), Done)
-    assert state(env) == (False, [])
+    assert state(env) == (False, CLAIMS)
+
+
+async def test_omitted_claims_are_kept_and_do_not_block(env):
+    await env.edit(KIND, NAME, disabled=True)
+    assert isinstance(await env.settle(NAME), Done)
+    assert state(env) == (True, CLAIMS)
 
 
 async def test_an_empty_list_drops_the_claims(env):

@@ -173,6 +173,14 @@ def stated_defaults_field() -> Any:
     )
 
 
+def managed_claims_field() -> Any:
+    return field(
+        None,
+        doc="Keys of the claims that the spec has declared. Omitting spec.customClaims removes only these.",
+        list_type="atomic",
+    )
+
+
 def observed_generation_field() -> Any:
     return field(None, doc="The generation last reconciled.", format="int64")
 

@@ -22,6 +22,7 @@ from .references import (
     LabelSelector,
     SecretKey,
     SecretName,
+    managed_claims_field,
     object_name,
     restriction_field,
     selector_field,
@@ -121,7 +122,8 @@ class Spec(Model):
     locale: str | None = field(None, doc="Language, such as en or de.", min_length=2, max_length=35)
     custom_claims: tuple[Claim, ...] | None = field(
         None,
-        doc="Complete list of custom claims for the user's tokens.",
+        doc="Complete list of custom claims for the user's tokens. If omitted, claims that were set in Pocket-ID"
+        " stay, and those that were declared here are removed.",
         max_items=128,
         list_type="map",
         list_map_keys=("key",),
@@ -171,6 +173,7 @@ class Status(BoundStatus):
     custom_claims: tuple[Claim, ...] | None = field(
         None, doc="Claims in Pocket-ID.", list_type="map", list_map_keys=("key",)
     )
+    managed_claim_keys: tuple[str, ...] | None = managed_claims_field()
     user_info_secret_name: str | None = field(None, doc="Secret with the user's profile and initial login link.")
     one_time_login_expires_at: str | None = field(
         None, doc="When the login link in that Secret expires.", format="date-time"

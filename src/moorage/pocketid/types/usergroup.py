@@ -20,6 +20,7 @@ from .references import (
     Claim,
     LabelSelector,
     ObjectName,
+    managed_claims_field,
     policy_field,
     selector_field,
 )
@@ -53,7 +54,8 @@ class Spec(Model):
     friendly_name: str | None = field(None, doc="Display name; default: name.", min_length=2, max_length=50)
     custom_claims: tuple[Claim, ...] | None = field(
         None,
-        doc="Complete list of custom claims for the members' tokens.",
+        doc="Complete list of custom claims for the members' tokens. If omitted, claims that were set in Pocket-ID"
+        " stay, and those that were declared here are removed.",
         max_items=128,
         list_type="map",
         list_map_keys=("key",),
@@ -93,6 +95,7 @@ class Status(BoundStatus):
     custom_claims: tuple[Claim, ...] | None = field(
         None, doc="Claims in Pocket-ID.", list_type="map", list_map_keys=("key",)
     )
+    managed_claim_keys: tuple[str, ...] | None = managed_claims_field()
     allowed_oidc_client_ids: tuple[str, ...] | None = field(
         None, alias="allowedOIDCClientIDs", doc="Client IDs that the group may use.", list_type="atomic"
     )

@@ -62,7 +62,8 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
             if "email" in members and body["email"].lower() != (state.found.email or "").lower():
                 # The server trusts the flag that an administrator sends, even when the address changes.
                 body["emailVerified"] = await client.verifies_all_emails()
-            result = await client.update_user(id, body)
+            updated = await client.update_user(id, body)
+            result = replace(updated, claims=state.found.claims)  # the response omits the claims
             return record_update(
                 EXTERNAL_KIND, state, users, result, f"set {', '.join(members)} of user {result.username!r}"
             )

@@ -11,7 +11,6 @@ from moorage.pocketid.tenancy.authorization import adoption_remedies, deny_if_un
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import ADOPT
 
-from .retention import without_marks
 from .state import UserState
 
 
@@ -57,7 +56,4 @@ def weakened_settings(state: UserState) -> list[str]:
         return []
     if (resource.metadata.annotations or {}).get(ALLOW_WEAKER) == "true":
         return []
-    settings = [item.keeping_line for item in state.restrictions]
-    if without_marks(user.claims) and resource.spec.custom_claims is None:
-        settings.append("spec.customClaims: the claims set now")
-    return settings
+    return [item.keeping_line for item in state.restrictions]

@@ -10,6 +10,7 @@ from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
+from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims
 from moorage.pocketid.lifecycle.deletion import (
     check_unrecorded_create,
     delete_external,
@@ -112,7 +113,7 @@ def adoption_is_requested(state: UserState) -> Decision[Plan]:
 
 
 def adoption_weakens_nothing(state: UserState) -> Decision[Plan]:
-    """Leave an existing user untouched until the spec covers their disabled state and claims."""
+    """Leave an existing user untouched until the spec covers their disabled state."""
     settings = weakened_settings(state)
     if not settings:
         return None
@@ -173,7 +174,12 @@ def drifted(state: UserState) -> tuple[str, ...]:
 
 def claims_are_exact(state: UserState) -> Decision[Plan]:
     user = state.found
-    if user is None or tuple(sorted(user.claims, key=lambda item: item.key)) == state.claims:
+    if user is None:
+        return None
+    if record := record_new_claims(state.resource):
+        return record
+
+    if tuple(sorted(user.claims, key=lambda item: item.key)) == state.claims:
         return None
     return SetClaims(user.id, state.claims)
 
@@ -226,7 +232,7 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     secrets_are_ours,
     adoption_is_requested,
     adoption_weakens_nothing,
-    record_binding("userID", "oneTimeLoginExpiresAt"),
+    record_binding("userID", "oneTimeLoginExpiresAt", MANAGED_CLAIMS),
     clear_deleted_user_keys,
     record_creation,
     record_return,

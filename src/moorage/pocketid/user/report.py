@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome
+from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, managed_claim_keys
 from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, build_report, optional_timestamp
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
@@ -54,6 +55,7 @@ def _status(state: UserState) -> dict[str, Any]:
     if denial_reason(state):
         return _key_status(state)
     claims = sorted(user.claims, key=lambda item: item.key)
+    claim_keys = managed_claim_keys(state.resource, claims, expects_late_request=state.expects_late_request)
     inherited_link = state.resource.status.one_time_login_token is not None
     owed = end is not None and (user.id == state.desired_id or inherited_link)
     return {
@@ -67,6 +69,7 @@ def _status(state: UserState) -> dict[str, Any]:
         "emailVerified": user.email_verified,
         "ldapID": user.ldap_id or None,
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
+        MANAGED_CLAIMS: claim_keys or None,
         "userInfoSecretName": state.data["metadata"]["name"] if state.data is not None and not state.foreign else None,
         "oneTimeLoginExpiresAt": optional_timestamp(end) if owed else None,
         **({"oneTimeLoginToken": None, "oneTimeLoginURL": None} if inherited_link and not owed else {}),

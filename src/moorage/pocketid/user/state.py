@@ -13,6 +13,7 @@ from typing import Any, Final, TypeAlias
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.timestamps import format_timestamp
+from moorage.pocketid.lifecycle.claims import desired_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailure, SharedPlan
 from moorage.pocketid.rest.models import Claim, CreatedApiKey, User, nfc
 from moorage.pocketid.restrictions import Consent, Restriction
@@ -234,8 +235,9 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
-        """The declared claims. The mark of a user who has returned stays until they are enabled."""
-        claims = without_marks(tuple(Claim(item.key, item.value) for item in self.resource.spec.custom_claims or ()))
+        """The desired claims. The mark of a user who has returned stays until they are enabled."""
+        present = self.found.claims if self.found else ()
+        claims = without_marks(desired_claims(self.resource, present))
         if self.own_mark and self.is_enabled_by_return:
             claims = (*claims, self.own_mark)
         return tuple(sorted(claims, key=lambda item: item.key))

@@ -7,6 +7,7 @@ from typing import Final
 
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
+from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
     delete_external,
@@ -75,7 +76,12 @@ def names_are_current(state: GroupState) -> Decision[Plan]:
 
 def claims_are_exact(state: GroupState) -> Decision[Plan]:
     group = state.found
-    if group is None or tuple(sorted(group.claims, key=lambda item: item.key)) == state.claims:
+    if group is None:
+        return None
+    if record := record_new_claims(state.resource):
+        return record
+
+    if tuple(sorted(group.claims, key=lambda item: item.key)) == state.claims:
         return None
     return SetClaims(group.id, state.claims)
 
@@ -129,7 +135,7 @@ RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     *PRECONDITIONS,
     authorized(OWNERSHIP.denial_reason),
     within_limits(limits),
-    record_binding("groupID", "managedUserIDs"),
+    record_binding("groupID", "managedUserIDs", MANAGED_CLAIMS),
     sync_finalizer(CLIENT_FINALIZER),
     group_exists,
     record_ownership,

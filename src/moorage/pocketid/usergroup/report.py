@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from moorage.core.outcome import Done, Outcome
+from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, managed_claim_keys
 from moorage.pocketid.lifecycle.report import (
     SHARED_EVENTS,
     SHARED_REASONS,
@@ -55,6 +56,7 @@ def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
 
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
+    claim_keys = managed_claim_keys(state.resource, claims, expects_late_request=state.expects_late_request)
     return {
         "groupID": group.id,
         "name": group.name,
@@ -66,6 +68,7 @@ def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
         "totalUserCount": count,
         "managedUserIDs": sorted(settled) or None,
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
+        MANAGED_CLAIMS: claim_keys or None,
         "allowedOIDCClientIDs": list(state.clients) or None,
         "unresolvedOIDCClients": [str(entry.key) for entry in state.unresolved_clients] or None,
     }

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
+from moorage.pocketid.lifecycle.claims import desired_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
 from moorage.pocketid.rest.models import Claim, Group, nfc
 from moorage.pocketid.tenancy.listed_clients import Unresolved
@@ -77,8 +78,8 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
-        declared = self.resource.spec.custom_claims or ()
-        return tuple(sorted((Claim(item.key, item.value) for item in declared), key=lambda item: item.key))
+        present = self.found.claims if self.found else ()
+        return tuple(sorted(desired_claims(self.resource, present), key=lambda item: item.key))
 
     @property
     def managed_members(self) -> frozenset[str]:
