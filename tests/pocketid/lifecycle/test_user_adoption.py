@@ -68,3 +68,28 @@ async def test_deleting_a_blocked_resource_keeps_the_user(env):
     await env.delete(KIND, NAME)
     await env.settle(NAME)
     assert (await env.stored(KIND, NAME), state(env)) == (None, (True, CLAIMS))
+
+
+@pytest.mark.parametrize("remedy", ["declare", "accept"])
+async def test_adoption_does_not_silently_demote_an_administrator(env, remedy):
+    settings = only_user(env).settings
+    settings.update(isAdmin=True, disabled=False)
+
+    outcome = await env.settle(NAME)
+    assert only_user(env).settings["isAdmin"]
+    assert outcome.reason == "AdoptionBlocked"
+    assert "spec.admin: true" in outcome.message
+
+    if remedy == "declare":
+        await env.edit(KIND, NAME, admin=True)
+    else:
+        await env.annotate(KIND, NAME, allow_weaker_settings="true")
+    assert isinstance(await env.settle(NAME), Done)
+    assert only_user(env).settings["isAdmin"] == (remedy == "declare")
+
+
+async def test_administrator_from_the_directory_is_reported_as_such(env):
+    only_user(env).settings["isAdmin"] = True
+    only_user(env).ldap_id = "uid=ada"
+
+    assert (await env.settle(NAME)).reason == "ManagedByDirectory"

@@ -56,4 +56,8 @@ def weakened_settings(state: UserState) -> list[str]:
         return []
     if (resource.metadata.annotations or {}).get(ALLOW_WEAKER) == "true":
         return []
-    return [item.keeping_line for item in state.restrictions]
+
+    settings = [item.keeping_line for item in state.restrictions]
+    if user.is_admin and not resource.spec.admin and not user.ldap_id:
+        settings.append("spec.admin: true")
+    return settings

@@ -113,7 +113,7 @@ def adoption_is_requested(state: UserState) -> Decision[Plan]:
 
 
 def adoption_weakens_nothing(state: UserState) -> Decision[Plan]:
-    """Leave an existing user untouched until the spec covers their disabled state."""
+    """Leave an existing user untouched until the spec covers their disabled state and administrator role."""
     settings = weakened_settings(state)
     if not settings:
         return None
