@@ -2175,6 +2175,9 @@ spec:
               staticApiKeySecretName:
                 type: string
                 description: Secret with the key that the operator uses.
+              tlsSecretName:
+                type: string
+                description: Secret with the certificate that a deployed server presents.
               encryptionKeySecretName:
                 type: string
                 description: Secret with the key that the data of a deployed server is encrypted with.

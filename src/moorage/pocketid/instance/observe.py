@@ -31,6 +31,7 @@ from moorage.runtime.projection import rolled_out
 from .dependents import dependents_of, keys_for, namespaces_of_dependents
 from .state import Dependents, FailureKind, InstanceState, ProbeFailure, ProbeResult
 from .workload.observe import children
+from .workload.pods import tls_secret_name
 from .workload.render import address
 
 _ISSUER_TTL: Final = timedelta(hours=1)
@@ -48,13 +49,16 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
     is_external = instance.spec.external is not None
     deployed = None if is_external else await children(ctx, instance)
 
-    runs = deployed is None or rolled_out(deployed.child(instance.spec.deployment_type, instance.metadata.name))
+    workload = deployed.child(instance.spec.deployment_type, instance.metadata.name) if deployed else None
+    tls_secret = tls_secret_name(workload["spec"]["template"]) if workload else None
+
+    runs = deployed is None or rolled_out(workload)
     fault, probe = await _observe_server(ctx, obj) if runs else ("", None)
     responds = isinstance(probe, Version)
 
     return InstanceState(
         instance,
-        instance_info(obj).url if is_external else address(instance),
+        instance_info(obj).url if is_external else address(instance, serves_tls=bool(tls_secret)),
         fault,
         probe,
         settings().resync,
@@ -67,6 +71,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         inherited_namespaces=tuple(inherited),
         namespace_warning=unlisted_warning(obj, inherited),
         has_users=await _has_users(ctx, obj) if responds and not is_external else None,
+        tls_secret=tls_secret,
     )
 
 

@@ -163,6 +163,9 @@ def _children(state: InstanceState, deployed: WorkloadState) -> JsonObject:
         name = name_of(state.instance, suffix)
         if deployed.child("Secret", name) is not None:
             found[field] = name
+    if state.tls_secret or state.instance.status.tls_secret_name:
+        found["tlsSecretName"] = state.tls_secret
+
     routes = sorted(name for kind, name in deployed.live if kind == "HTTPRoute" and _is_ours(state, deployed, name))
     return found | {"routeName": routes[0] if routes else None}
 

@@ -158,6 +158,7 @@ class InstanceState:
         deployed: None for an external server.
         inherited_namespaces, namespace_warning: those that are allowed although the spec omits `allowedNamespaces`.
         has_users: whether a deployed server has a user, or None if that is unknown.
+        tls_secret: the Secret whose certificate the deployed workload serves.
     """
 
     instance: PocketIDInstance
@@ -174,6 +175,7 @@ class InstanceState:
     inherited_namespaces: tuple[str, ...] = ()
     namespace_warning: str = ""
     has_users: bool | None = None
+    tls_secret: str | None = None
 
     @property
     def server_is_gone(self) -> bool:

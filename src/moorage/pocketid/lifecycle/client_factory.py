@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary
 from moorage.core import conditions
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.health import Verdict, health_of
-from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, is_terminating, key_of, status_of
+from moorage.core.meta import JsonObject, Key, annotations_of, controller_of, is_terminating, key_of, status_of, text_at
 from moorage.core.pending_edits import without_notice
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
@@ -245,7 +245,7 @@ def _instance_using(ctx: ReconcileContext, secret: JsonObject) -> str:
 
     for instance in ctx.cache.list(INSTANCE.resource, key.namespace):
         named = (item.name for item in named_objects(instance["spec"]) if item.kind == "Secret")
-        if key_source(instance)[0] == key or key.name in named:
+        if key_source(instance)[0] == key or key.name in (*named, _tls_secret_name(instance)):
             return key_of(instance).name
 
     owner = controller_of(secret)
@@ -279,14 +279,19 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
 
 
 def _serves_tls(instance: JsonObject) -> bool:
-    return instance["spec"].get("external") is None and instance["spec"].get("tls") is not None
+    return instance["spec"].get("external") is None and bool(_tls_secret_name(instance))
+
+
+def _tls_secret_name(instance: JsonObject) -> str:
+    """The status names the Secret while the loss of `spec.tls` is held, so that the server stays reachable."""
+    return text_at(instance, "spec", "tls", "secretRef", "name") or text_at(instance, "status", "tlsSecretName")
 
 
 def _certificate(ctx: ReconcileContext, instance: JsonObject) -> bytes | None:
     """Return a deployed server's leaf certificate. It is pinned, so its hostname need not match."""
     if not _serves_tls(instance):
         return None
-    named = Key(instance["metadata"]["namespace"], instance["spec"]["tls"]["secretRef"]["name"])
+    named = Key(instance["metadata"]["namespace"], _tls_secret_name(instance))
     secret = ctx.cache.get(SECRETS, named)
     text = data_text(secret, "tls.crt") if secret is not None else ""
     own, end, _ = text.partition(_END)

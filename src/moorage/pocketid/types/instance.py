@@ -265,6 +265,7 @@ class Status(Model):
     static_api_key_secret_name: str | None = field(
         None, alias="staticApiKeySecretName", doc="Secret with the key that the operator uses."
     )
+    tls_secret_name: str | None = field(None, doc="Secret with the certificate that a deployed server presents.")
     encryption_key_secret_name: str | None = field(
         None, doc="Secret with the key that the data of a deployed server is encrypted with."
     )

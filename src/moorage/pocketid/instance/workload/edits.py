@@ -16,7 +16,7 @@ from moorage.pocketid.types.value_sources import secret_of
 
 from . import ldap, pods
 from .children import SETTINGS, name_of
-from .environment import secrets, variables
+from .environment import CERTIFICATE_FILE, secrets, variables
 from .merging import TemplateError
 from .storage import DATABASE, ReadSource, Storage, storage_of
 
@@ -100,6 +100,14 @@ def lost_restrictions(old: Mapping[str, str], instance: PocketIDInstance) -> Ite
         yield Edit("spec.trustedProxies.cidrs", old["TRUST_PROXY"], "", effect)
 
 
+def lost_tls(old: Mapping[str, str], instance: PocketIDInstance) -> Iterator[Edit]:
+    """Yield the edit that makes a server with `spec.tls` serve plain HTTP."""
+    new = pods.desired_env(instance, partial=True)
+    has_certificate = instance.spec.tls or new.get("TLS_CERT_FILE") or new.get("TLS_CERT")
+    if old.get("TLS_CERT_FILE") == CERTIFICATE_FILE and not has_certificate:
+        yield Edit("spec.tls", "set", "", "the server would serve plain HTTP, so tokens would travel unencrypted")
+
+
 def _is_stated(instance: PocketIDInstance, name: str, env: Mapping[str, str]) -> bool:
     """Whether the manifest chooses a variable's value. Two are also rendered from their field's default."""
     spec = instance.spec
@@ -161,7 +169,12 @@ def hold_warnings(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[str]
     env = pods.desired_env(old)
     before = _storage_in_manifest(old)
     after = _storage_in_manifest(new)
-    edits = [*identity_edits(env, new), *lost_restrictions(env, new), *storage_edits(before, after, new)]
+    edits = [
+        *identity_edits(env, new),
+        *lost_restrictions(env, new),
+        *lost_tls(env, new),
+        *storage_edits(before, after, new),
+    ]
 
     is_other_database = before and after and before.database != after.database
     if is_other_database and (database_secret(old) or database_secret(new)):

@@ -20,6 +20,7 @@ from .children import ENCRYPTION_KEY, SETTINGS, name_of
 TLS_FOLDER: Final = "/etc/pocket-id/tls"
 CERTIFICATE: Final = "tls.crt"
 PRIVATE_KEY: Final = "tls.key"
+CERTIFICATE_FILE: Final = f"{TLS_FOLDER}/{CERTIFICATE}"
 DATA: Final = "/app/data"
 """The server's default data directory."""
 RESERVED_VARIABLES: Final = frozenset(
@@ -139,7 +140,7 @@ def _paths(spec: Spec) -> Iterator[Variable]:
             yield Variable("GEOLITE_DB_PATH", "spec.persistence.path", f"{path}/GeoLite2-City.mmdb")
     # The server refuses to start with both the files and the inline pair.
     if spec.tls is not None and not any(item.get("name") == "TLS_CERT" for item in spec.env or ()):
-        yield Variable("TLS_CERT_FILE", "spec.tls", f"{TLS_FOLDER}/{CERTIFICATE}")
+        yield Variable("TLS_CERT_FILE", "spec.tls", CERTIFICATE_FILE)
         yield Variable("TLS_KEY_FILE", "spec.tls", f"{TLS_FOLDER}/{PRIVATE_KEY}")
 
 

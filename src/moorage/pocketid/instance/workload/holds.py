@@ -10,7 +10,15 @@ from moorage.pocketid.instance.state import InstanceState, WorkloadState
 from moorage.pocketid.lifecycle.client_factory import data_text
 
 from . import pods
-from .edits import database_secret, declared_storage, identity_edits, lost_restrictions, settings_source, storage_edits
+from .edits import (
+    database_secret,
+    declared_storage,
+    identity_edits,
+    lost_restrictions,
+    lost_tls,
+    settings_source,
+    storage_edits,
+)
 from .environment import secrets
 from .storage import DATABASE, storage_of
 from .takeover import is_takeover, own_workload
@@ -47,6 +55,7 @@ def _unsafe_edits(state: InstanceState, deployed: WorkloadState) -> Iterator[Edi
         return value or (None if source == settings_source(instance) else "")
 
     yield from lost_restrictions(pods.server_env(template), instance)
+    yield from lost_tls(pods.server_env(template), instance)
 
     settings = secrets(instance.spec, read_secret)
     ref = database_secret(instance)

@@ -12,13 +12,13 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.digest import concealed_digest
-from moorage.core.meta import JsonObject
+from moorage.core.meta import JsonObject, text_at
 from moorage.core.secret import SecretText
 from moorage.pocketid.types.instance import KEY_HASH, PORT, SETTINGS_HASH, PocketIDInstance
 
 from . import merging, security
 from .children import DATA, labels, name_of, selector
-from .environment import TLS_FOLDER, env, listen_variables
+from .environment import CERTIFICATE_FILE, TLS_FOLDER, env, listen_variables
 
 CONTAINER: Final = "pocket-id"
 PUBLIC: Final = "http"
@@ -86,6 +86,14 @@ def server_container(pod_template: JsonObject) -> JsonObject:
 def server_env(pod_template: JsonObject) -> dict[str, str]:
     """Return the server's environment variables, with a placeholder for each referenced value."""
     return _values(server_container(pod_template))
+
+
+def tls_secret_name(pod_template: JsonObject) -> str | None:
+    """Return the Secret that `spec.tls` named when the template was rendered."""
+    if server_env(pod_template).get("TLS_CERT_FILE") != CERTIFICATE_FILE:
+        return None
+    volumes = pod_template["spec"].get("volumes") or ()
+    return next((text_at(item, "secret", "secretName") for item in volumes if item["name"] == "tls"), None)
 
 
 def _values(container: JsonObject) -> dict[str, str]:

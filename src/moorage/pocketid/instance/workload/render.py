@@ -17,8 +17,9 @@ from .children import DATA, ENCRYPTION_KEY, SETTINGS, child, name_of, retained_c
 GATEWAY: Final = "gateway.networking.k8s.io/v1"
 
 
-def address(instance: PocketIDInstance) -> str:
-    scheme = "https" if instance.spec.tls is not None else "http"
+def address(instance: PocketIDInstance, *, serves_tls: bool = False) -> str:
+    """`serves_tls` describes the running server, which keeps its certificate while the loss of `spec.tls` is held."""
+    scheme = "https" if serves_tls or instance.spec.tls is not None else "http"
     return f"{scheme}://{instance.metadata.name}.{instance.metadata.namespace}.svc:{PORT}"
 
 
