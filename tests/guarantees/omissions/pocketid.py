@@ -349,9 +349,10 @@ UNJUDGED = {
         """,
         "No Gateway runs here, and the pod is simulated": """
             route.enabled route.parentRefs route.hostnames route.name route.labels route.annotations route.template
-            serviceTemplate tls.secretRef internalAppUrl resources podSecurityContext containerSecurityContext hostUsers
+            serviceTemplate internalAppUrl resources podSecurityContext containerSecurityContext hostUsers
             labels annotations startupProbe readinessProbe livenessProbe persistence.extraVolumeMounts
         """,
+        "The fake serves plain HTTP here. Omitting it is held back, which instance/test_tls.py checks": "tls.secretRef",
         "It is free-form. The holds compare the pod that results from it": "env podTemplate",
         "Admission refuses a change that the existing workload or volume cannot follow": """
             deploymentType persistence.storageClass persistence.size persistence.accessModes

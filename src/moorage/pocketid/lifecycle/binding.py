@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import TypeAlias
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.tenancy.namespaces import trusts
-from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, select
+from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, select, withdrawn_from
 from moorage.pocketid.types.api import PocketIDAPI
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
@@ -19,6 +20,8 @@ from moorage.pocketid.types.usergroup import PocketIDUserGroup
 from moorage.runtime.context import ReconcileContext
 
 from .client_factory import ClientUnavailable, InstanceInfo, build_client, instance_info
+
+Dependent: TypeAlias = PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +34,7 @@ class InstanceBinding:
         previous: the instance in the status, if the resource now selects another one.
         trusted: whether the resource's namespace may create administrators and adopt existing objects.
         client: the REST client. If it is None, `client_error` explains why.
+        withdrawn: the instance no longer allows the namespace, so the resource may only remove access.
     """
 
     instances: Sequence[JsonObject] = field(repr=False)
@@ -44,6 +48,7 @@ class InstanceBinding:
     not_ready_message: str = ""
     client: PocketID | None = field(default=None, repr=False, compare=False)
     client_error: str = ""
+    withdrawn: bool = False
 
     @property
     def instance(self) -> BoundInstance | None:
@@ -82,9 +87,7 @@ class InstanceBinding:
         return ""
 
 
-def bind_instance(
-    ctx: ReconcileContext, resource: PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
-) -> InstanceBinding:
+def bind_instance(ctx: ReconcileContext, resource: Dependent) -> InstanceBinding:
     """Follow the selector, or `status.instance` if the resource is being deleted."""
     instances = ctx.cache.list(INSTANCE.resource)
     bound = resource.status.instance
@@ -99,15 +102,37 @@ def bind_instance(
     else:
         selection = select(resource.spec.instance_selector, namespace, instances, bound)
         if isinstance(selection, NotSelected):
-            watched = ctx.cache.reflector(INSTANCE.resource).namespace
-            hint = f" (the operator watches only namespace {watched})" if watched else ""
-            return InstanceBinding(instances, selection_error=selection.why + hint, selection_reason=selection.reason)
+            return _without_selection(ctx, resource, instances, selection)
         obj = selection.instance
         previous = selection.left
 
     if obj is None:
         return InstanceBinding(instances)
+    return replace(
+        _connected(ctx, instances, obj, deleting=deleting), previous=previous, trusted=trusts(obj, namespace)
+    )
 
+
+def _without_selection(
+    ctx: ReconcileContext, resource: Dependent, instances: Sequence[JsonObject], selection: NotSelected
+) -> InstanceBinding:
+    """Report why no instance is selected. A withdrawn namespace keeps its connection, so that it can remove access."""
+    watched = ctx.cache.reflector(INSTANCE.resource).namespace
+    hint = f" (the operator watches only namespace {watched})" if watched else ""
+    home = withdrawn_from(
+        resource.spec.instance_selector, resource.metadata.namespace, instances, resource.status.instance
+    )
+
+    binding = InstanceBinding(instances)
+    if home is not None and not isinstance(resource, PocketIDAPI):
+        binding = replace(_connected(ctx, instances, home, deleting=False), withdrawn=True)
+        hint += ". Until then, only removals of access are applied"
+    return replace(binding, selection_error=selection.why + hint, selection_reason=selection.reason)
+
+
+def _connected(
+    ctx: ReconcileContext, instances: Sequence[JsonObject], obj: JsonObject, *, deleting: bool
+) -> InstanceBinding:
     info = instance_info(obj)
     client = build_client(ctx, obj)
     # A terminating instance still serves deletions.
@@ -116,8 +141,6 @@ def bind_instance(
         instances,
         obj,
         info,
-        previous=previous,
-        trusted=trusts(obj, namespace),
         ready=info.ready and not closed,
         not_ready_message="it is being deleted" if closed else info.why,
         client=None if isinstance(client, ClientUnavailable) else client,

@@ -28,6 +28,12 @@ def desired_claims(resource: ClaimOwner, present: Iterable[Claim]) -> tuple[Clai
     return tuple(item for item in present if item.key not in recorded)
 
 
+def remaining_claims(present: Iterable[Claim], desired: Iterable[Claim]) -> tuple[Claim, ...]:
+    """Apply only the removals: no claim is added, and none gets another value."""
+    keys = {item.key for item in desired}
+    return tuple(item for item in present if item.key in keys)
+
+
 def record_new_claims(resource: ClaimOwner) -> PatchStatus | None:
     """Record keys before their claims are written, so that a crash leaves no claim that looks like a manual one."""
     recorded = _recorded_keys(resource)

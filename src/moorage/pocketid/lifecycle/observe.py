@@ -136,6 +136,8 @@ def check_ownership(ctx: ReconcileContext, state: StateT, external: ExternalKind
     """Detect an externally deleted object, or a conflicting owner."""
     if state.lookup_failure is not None:
         return state
+    if state.lost and state.binding.withdrawn:
+        return state  # the object is not recreated
     if state.lost:
         state = replace(state, known_id=None, events=(*state.events, _lost_event(state, external)))
     return state if state.found is None else replace(state, conflict=conflict_message(ctx, state, external))

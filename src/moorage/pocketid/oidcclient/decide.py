@@ -16,6 +16,7 @@ from .credentials.decide import SECRET_RULES
 from .credentials.rotation import Deferred, NotDue
 from .credentials.steps import next_retirement
 from .decide_deletion import DELETION_RULES
+from .decide_withdrawn import WITHDRAWN_PARTS
 from .features.decide import ACCESS_RULES, LOGO_RULES, SCIM_RULES
 from .plans import NEEDS_FRESH_CLIENT, FetchClient, FindAtInstance, LeaveInstance, Part, Plan
 from .registration.decide import CLIENT_RULES, metadata_is_refreshed, read_back
@@ -47,6 +48,9 @@ def decide(state: ClientState) -> Plan | Outcome | Finalized:
     if state.terminating:
         deletion = cached_result(DELETION_RULES, state) or Finalized(state.events)
         return Finalized((*deletion.events, *orphaned(state))) if isinstance(deletion, Finalized) else deletion
+
+    if state.binding.withdrawn and (removal := _next_plan(WITHDRAWN_PARTS, state)) is not None:
+        return removal
 
     result = cached_result(CLIENT_RULES, state)
     if result is not None:

@@ -66,7 +66,15 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
         return state
 
     state = await with_references(ctx, state)
-    return await _observe_server(ctx, state, remote)
+    observed = await _observe_server(ctx, state, remote)
+    if binding.withdrawn and not _manages_recorded_client(observed):
+        return state  # a withdrawn namespace neither creates nor adopts a client
+    return observed
+
+
+def _manages_recorded_client(state: ClientState) -> bool:
+    found = state.found
+    return found is not None and found.id == state.known_id and not state.held_back and not denial_reason(state)
 
 
 async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:

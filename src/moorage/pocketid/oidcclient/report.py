@@ -158,7 +158,7 @@ def _deletion_report(state: ClientState, outcome: Outcome) -> Report:
 def _status(state: ClientState, *, lasting: bool) -> JsonObject:
     """Build the status patch, leaving unobserved fields alone. `lasting` is False if a reconcile follows at once."""
     unproven_fields = _unproven_status(state) if lasting else {}
-    if state.held_back:
+    if state.held_back or state.binding.withdrawn:
         return unproven_fields
     if weakened_settings(state) and not denial_reason(state):
         # Recording the client would complete the adoption, and deleting the resource would then delete the client.
@@ -187,7 +187,9 @@ def _unproven_status(state: ClientState) -> JsonObject:
     status = state.client.status
     if spec.client_id is None or not (state.binding.selection_error or state.held_back or state.moved or excess(spec)):
         return {}
-    unproven_fields: JsonObject = {"unproven": True} if status.client_id else {}
+
+    was_observed = state.binding.withdrawn and state.found is not None
+    unproven_fields: JsonObject = {"unproven": True} if status.client_id and not was_observed else {}
     if state.binding.selection_error and status.moving:
         unproven_fields["moving"] = [{**_wire(item), "unproven": True} for item in status.moving]
     return unproven_fields

@@ -66,6 +66,14 @@ def select(
     return NotSelected(_none(selector, everything))
 
 
+def withdrawn_from(
+    selector: LabelSelector | None, namespace: str, instances: Iterable[JsonObject], bound: BoundInstance | None
+) -> JsonObject | None:
+    """Return the bound instance if it still matches the selector, but no longer allows the namespace."""
+    home = bound_instance(bound, _matching({} if selector is None else selector.to_wire(), instances))
+    return None if home is None or admits(home, namespace, is_in_use=True) else home
+
+
 def _matching(selector: JsonObject, instances: Iterable[JsonObject]) -> list[JsonObject]:
     chosen = from_wire(selector)
     return [item for item in instances if chosen.matches(_labels(item))]

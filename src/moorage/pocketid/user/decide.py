@@ -10,7 +10,7 @@ from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims
+from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims, remaining_claims
 from moorage.pocketid.lifecycle.deletion import (
     check_unrecorded_create,
     delete_external,
@@ -57,11 +57,19 @@ LINK_LIFE: Final = timedelta(minutes=60)
 
 
 def decide(state: UserState) -> Plan | Outcome | Finalized:
-    rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
+    rules = _rules_for(state)
     result: Plan | Outcome | Finalized = first_untried_plan(rules, state)
     if isinstance(result, Done) and state.link_until is not None:
         return Done(after=min(state.resync, (state.link_until - state.now).total_seconds() + 1))
     return result
+
+
+def _rules_for(state: UserState) -> tuple[Rule[UserState, Plan], ...]:
+    if state.resource.metadata.deletion_timestamp:
+        return DELETION
+    if state.binding.withdrawn and _editable_user(state):
+        return WITHDRAWN
+    return RULES
 
 
 def access_is_current_despite_secrets(state: UserState) -> Decision[Plan]:
@@ -74,10 +82,7 @@ def access_is_current_despite_secrets(state: UserState) -> Decision[Plan]:
     if denial_reason(state):
         return revoke_promoted_user_keys(state)
 
-    # A declared key whose Secret is foreign would be mistaken for a stray one.
-    keys_are_known = not any(secret.foreign for secret in state.key_secrets.values())
-    revocation = revoke_stray_keys(state) if keys_are_known else None
-    return revocation or settings_are_current(state) or claims_are_exact(state)
+    return revoke_undeclared_keys(state) or settings_are_current(state) or claims_are_exact(state)
 
 
 def values_are_resolved(state: UserState) -> Decision[Plan]:
@@ -251,6 +256,31 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     directory_agrees,
     report_kept_restrictions,
 )
+
+
+def revoke_undeclared_keys(state: UserState) -> Decision[Plan]:
+    """Skip the keys while a Secret is foreign, because a declared key would be mistaken for a stray one."""
+    if any(secret.foreign for secret in state.key_secrets.values()):
+        return None
+    return revoke_stray_keys(state)
+
+
+def remove_undeclared_claims(state: UserState) -> Decision[Plan]:
+    user = state.found
+    assert user is not None
+    remaining = remaining_claims(user.claims, state.claims)
+    return None if remaining == user.claims else SetClaims(user.id, remaining)
+
+
+WITHDRAWN: Final[tuple[Rule[UserState, Plan], ...]] = (
+    revoke_undeclared_keys,
+    record_disabling,
+    settings_are_current,
+    remove_undeclared_claims,
+    prune_key_secrets,
+    instance_is_selected,
+)
+"""For a namespace that the instance no longer allows. These rules only remove access, and then report the refusal."""
 
 
 def user_was_read(state: UserState) -> Decision[Plan]:

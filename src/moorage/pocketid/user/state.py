@@ -247,8 +247,9 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         """The declared fields, normalized as the server stores them."""
         values = self.values
         spec = self.resource.spec
-        if self.resource.metadata.deletion_timestamp and self.found is not None:  # a deletion only removes access
-            disabled = self.found.disabled or spec.disabled or self.disables_on_deletion
+        is_deleted = bool(self.resource.metadata.deletion_timestamp)
+        if (is_deleted or self.binding.withdrawn) and self.found is not None:  # both only remove access
+            disabled = self.found.disabled or spec.disabled or (is_deleted and self.disables_on_deletion)
             return {"isAdmin": self.found.is_admin and spec.admin, "disabled": disabled}
 
         access = {"isAdmin": spec.admin, "disabled": spec.disabled or bool(self.consent.kept(self.restrictions))}

@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Outcome, Waiting
-from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims
+from moorage.pocketid.lifecycle.claims import MANAGED_CLAIMS, record_new_claims, remaining_claims
 from moorage.pocketid.lifecycle.deletion import (
     before_deletion,
     delete_external,
@@ -18,6 +18,7 @@ from moorage.pocketid.lifecycle.rules import (
     Rule,
     authorized,
     first_untried_plan,
+    instance_is_selected,
     record_binding,
     record_ownership,
     sync_finalizer,
@@ -35,8 +36,11 @@ OWNERSHIP: Final = OwnershipProof("group", "groupID", attrgetter("friendly_name"
 
 
 def decide(state: GroupState) -> Plan | Outcome | Finalized:
-    rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
-    return first_untried_plan(rules, state)
+    if state.resource.metadata.deletion_timestamp:
+        return first_untried_plan(DELETION, state)
+    if state.binding.withdrawn and state.owned is not None and state.lookup_failure is None:
+        return first_untried_plan(WITHDRAWN, state)
+    return first_untried_plan(RULES, state)
 
 
 def group_exists(state: GroupState) -> Decision[Plan]:
@@ -147,6 +151,29 @@ RULES: Final[tuple[Rule[GroupState, Plan], ...]] = (
     users_are_found,
     clients_are_found,  # last, so that its reason means that everything else is applied
 )
+
+
+def remove_undeclared_members(state: GroupState) -> Decision[Plan]:
+    group = state.found
+    if group is None or group.users is None or group.ldap_id:
+        return None
+    remaining = group.users & _desired_members(state)
+    return None if remaining == group.users else SetMembers(group.id, remaining)
+
+
+def remove_undeclared_claims(state: GroupState) -> Decision[Plan]:
+    group = state.found
+    assert group is not None
+    remaining = remaining_claims(group.claims, state.claims)
+    return None if remaining == group.claims else SetClaims(group.id, remaining)
+
+
+WITHDRAWN: Final[tuple[Rule[GroupState, Plan], ...]] = (
+    remove_undeclared_members,
+    remove_undeclared_claims,
+    instance_is_selected,
+)
+"""For a namespace that the instance no longer allows. These rules only remove access, and then report the refusal."""
 
 
 def retain_ldap_group(state: GroupState) -> Decision[Plan]:

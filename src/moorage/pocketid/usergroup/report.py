@@ -33,6 +33,9 @@ _AFTER_MEMBERS: Final = ("UserNotFound", CLIENT_NOT_FOUND)
 
 
 def report(state: GroupState, outcome: Outcome) -> Report:
+    if state.binding.withdrawn:
+        return build_report(state, outcome, {})  # the records are needed once the namespace is allowed again
+
     done = build_report(
         state, outcome, successor_status(state) | ({} if state.owned is None else _status(state, outcome))
     )

@@ -71,6 +71,14 @@ def grants_are_as_declared(state: ClientState) -> Decision:
         if had != access and plan not in state.done and state.apis.narrowed.get(id) != (access, had):
             return plan
 
+    return revoke_undeclared_grants(state)
+
+
+def revoke_undeclared_grants(state: ClientState) -> Decision:
+    grants = state.apis.grants if isinstance(state.apis.grants, tuple) else ()
+    held = [grant.api.id for grant in grants if grant.access.grants_anything]
+    desired = desired_access(state)
+
     revocable = certainly_undeclared(held, state.apis.references) | state.apis.disallowed
     beyond = [id for id in held if id not in desired and id in revocable]
     undeclared = (id for id in beyond if RemoveGrant(id) not in state.done)

@@ -17,7 +17,7 @@ from moorage.pocketid.oidcclient.observe_references import instance_mismatch
 from moorage.pocketid.oidcclient.state import ClientState, Fault, Groups
 from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, nfc
 from moorage.pocketid.tenancy.listed_clients import may_mean, may_reach, unresolved_clients
-from moorage.pocketid.tenancy.selection import applies_to
+from moorage.pocketid.tenancy.selection import applies_to, bound_key
 from moorage.pocketid.types.client_access import GroupRef
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER
 from moorage.pocketid.types.usergroup import CLIENT_NOT_FOUND
@@ -53,7 +53,13 @@ def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
 
 def _may_list(group: JsonObject, state: ClientState, instance: JsonObject | None) -> bool:
     """Whether the group is active on this instance, and in the client's namespace or a trusted one."""
-    if instance is None or is_terminating(group) or not applies_to(group, instance):
+    if instance is None or is_terminating(group):
+        return False
+
+    # A withdrawal must not take a namespace's own groups away from its clients.
+    if state.binding.withdrawn and key_of(group).namespace == state.key.namespace:
+        return bound_key(group) == key_of(instance)
+    if not applies_to(group, instance):
         return False
     return may_reach(group, state.key, instance)
 
