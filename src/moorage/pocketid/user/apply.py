@@ -13,6 +13,7 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
 from moorage.pocketid.lifecycle.client_factory import server_cache
+from moorage.pocketid.lifecycle.observe import conflict_message
 from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailure
 from moorage.pocketid.rest.client import AlreadyExists, NotFound, PocketID, ServerFailed, User
@@ -55,7 +56,9 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
 
     match plan:
         case Create():
-            return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, state, client, plan))
+            state = await create_object(ctx, EXTERNAL_KIND, state, partial(_create, state, client, plan))
+            # Another resource may have just created the user. That is a conflict, and no adoption to be unblocked.
+            return state if state.created else replace(state, conflict=conflict_message(ctx, state, EXTERNAL_KIND))
         case Update(id, members):
             assert state.found is not None
             body = state.found.body(state.managed)
