@@ -68,6 +68,7 @@ LOST = {
     "two entries around one that stays": (ops(GROUPS, among("a"), NO_LEAVER), ops(among("a")), "remote"),
     "the name": (ANYONE, rule(UNNAMED, SUB), "local.user.name"),
     "the user": (ops(), rule(member("ops"), SUB), "local.user"),
+    "the user of a rule that gives nothing else": (ANYONE, rule({}, SUB), "local.user"),
 }
 
 

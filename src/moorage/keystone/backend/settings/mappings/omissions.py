@@ -131,7 +131,9 @@ def _continues(old: MappingRule, new: MappingRule) -> bool:
     """Whether the new rule gives something that the old one gave. Other groups or projects make it a new rule."""
     if grants_of(old) and grants_of(new):
         return _shares_grant(old, new)
-    return bool(_user_of(old) and _user_of(new))
+
+    gives_nothing = not (grants_of(new) or _user_of(new))
+    return bool(_user_of(old) and (_user_of(new) or gives_nothing))
 
 
 def _shares_grant(old: MappingRule, new: MappingRule) -> bool:
