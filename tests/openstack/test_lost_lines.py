@@ -26,6 +26,7 @@ DELETE = "volume:delete"
         ("keystone_authtoken", "enforce_token_bind", "required", "Disabled"),
         ("keystone_authtoken", "enforce_token_bind", "strict", "permissive"),
         ("DEFAULT", "quota_volumes", "2", "-1"),
+        ("DEFAULT", "use_default_quota_class", "false", "True"),
         ("DEFAULT", "image_conversion_disable", "true", "off"),
     ],
 )

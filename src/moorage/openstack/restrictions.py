@@ -91,6 +91,8 @@ _RESTRICTIONS: Final = (
     Restriction("keystone_authtoken", "token_cache_time", "300", _is_shorter_or_off),
     Restriction("keystone_authtoken", "enforce_token_bind", "permissive", _is_not_disabled),
     Restriction("keystone_authtoken", "memcache_security_strategy", "none", _differs),
+    # The next three apply only while this is false. Otherwise Cinder reads the copies that its migrations stored.
+    Restriction("DEFAULT", "use_default_quota_class", "true", _differs),
     Restriction("DEFAULT", "quota_(volumes|snapshots|backups|groups|consistencygroups)", "10", _is_lower),
     Restriction("DEFAULT", "quota_(backup_)?gigabytes", "1000", _is_lower),
     Restriction("DEFAULT", "per_volume_size_limit", "-1", _is_lower),

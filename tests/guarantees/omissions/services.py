@@ -254,7 +254,7 @@ class Cinder(OnCinder):
     spec = {
         **{name: _EXAMPLE[name] for name in ("database", "keystoneEndpoint", "serviceUser")},
         "policyOverrides": {"rules": {"volume:get_all_snapshots": "role:admin"}, "configMapRef": {"name": "policy"}},
-        "extraConfig": {"DEFAULT": {"quota_backups": "1"}, **FIXED_KEY},
+        "extraConfig": {"DEFAULT": {"quota_backups": "1", "use_default_quota_class": "false"}, **FIXED_KEY},
         "backup": {"enabled": True, "ceph": BACKUP_POOL},
     }
     unjudged = {name: _EXAMPLE[name] for name in ("openStackRelease", "image", "messaging", "bootstrap", "api")}
