@@ -132,8 +132,8 @@ def _continues(old: MappingRule, new: MappingRule) -> bool:
     if grants_of(old) and grants_of(new):
         return _shares_grant(old, new)
 
-    gives_nothing = not (grants_of(new) or _user_of(new))
-    return bool(_user_of(old) and (_user_of(new) or gives_nothing))
+    # A new rule with neither a user nor a grant is what the lost `user` line of a rule leaves behind.
+    return bool(_user_of(old) and (_user_of(new) or not grants_of(new)))
 
 
 def _shares_grant(old: MappingRule, new: MappingRule) -> bool:
