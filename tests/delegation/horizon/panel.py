@@ -90,9 +90,30 @@ class Panel:
         buttons = await row.get_by_role("button", name="Revoke Grant").count()
         return buttons, await row.locator("input[type=checkbox]").count()
 
+    async def set_time_zone(self, zone):
+        await self.page.goto(f"{self.url}/settings/")
+        await self.wait_for_scripts()
+        await self.page.select_option("#id_timezone", zone, force=True)
+        await self.follow(self.page.locator("#main_content input[type=submit]"))
+        await self.open()
+
+    async def ask_to_revoke(self, *grant_ids):
+        """Open the confirmation, with a row's own button or for several selected rows."""
+        rows = [self.page.locator(f'tr[data-object-id="{grant_id}"]') for grant_id in grant_ids]
+        if len(rows) == 1:
+            await rows[0].get_by_role("button", name="Revoke Grant").click()
+            return
+
+        for row in rows:
+            await row.locator(".multi_select_column label").click()
+        await self.page.get_by_role("button", name="Revoke Grants").click()
+
+    async def confirm(self):
+        await self.follow(self.page.locator(".modal .btn-danger"))
+
     async def revoke(self, grant_id):
         """Return the text of the confirmation."""
-        await self.page.locator(f'tr[data-object-id="{grant_id}"]').get_by_role("button", name="Revoke Grant").click()
+        await self.ask_to_revoke(grant_id)
         question = await self.page.locator(".modal .modal-body").text_content()
-        await self.follow(self.page.locator(".modal .btn-danger"))
+        await self.confirm()
         return question

@@ -1,10 +1,12 @@
 """The panel in real Horizon and Chromium. The first test runs in CI, on the newest Horizon."""
 
+import asyncio
 import html
 import re
 import uuid
 from contextlib import AsyncExitStack, ExitStack
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, time, timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 from aiohttp import web
@@ -100,6 +102,61 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
 
 
 @on_releases()
+async def test_a_confirmed_grant_is_revoked_whatever_the_table_shows(service, cloud, log_in):
+    user = cloud.user("member")
+    moved, typed, hidden, gone, other = [await service.grant(user) for _ in range(PAGE_SIZE)]
+    panel = await log_in(user)
+
+    await panel.page.fill(".table_search input[type=text]", "not applied")
+    await panel.revoke(typed["id"])
+    assert typed["id"] in await panel.messages("success")
+
+    await panel.ask_to_revoke(gone["id"], other["id"])
+    await service.delete(gone, token=user.token)
+    await panel.confirm()
+    assert other["id"] in await panel.messages("success")
+    assert gone["id"] in await panel.messages("warning")
+    assert gone["id"] not in await panel.messages("success")
+
+    tab = Panel(await panel.page.context.new_page(), panel.url)
+    await tab.open()
+    await panel.ask_to_revoke(hidden["id"])
+    assert await tab.filter("Project", "another") == set()
+    await panel.confirm()
+    assert hidden["id"] in await panel.messages("success")
+
+    await panel.filter("Project", "")
+    await panel.ask_to_revoke(moved["id"])
+    for _ in range(PAGE_SIZE):
+        await service.grant(user)
+    await panel.confirm()
+    assert moved["id"] in await panel.messages("success")
+
+    assert await service.ctx.grants.get_many([grant["id"] for grant in (moved, typed, hidden, other)]) == []
+
+
+@on_releases()
+async def test_a_date_is_in_each_users_own_time_zone(service, cloud, log_in):
+    # These zones are 25 hours apart, so the western user's tomorrow has always begun for the eastern user.
+    east, west = ZoneInfo("Pacific/Kiritimati"), ZoneInfo("Pacific/Pago_Pago")
+    panels = {zone: await log_in(cloud.user("member")) for zone in (east, west)}
+    for zone, panel in panels.items():
+        await panel.set_time_zone(zone.key)
+
+    for zone, other in ((east, west), (west, east)):
+        panel = panels[zone]
+        tomorrow = (datetime.now(zone) + timedelta(days=1, minutes=5)).date()
+        await panel.fill_form("Create Grant", "heat", "member", expires_on=str(tomorrow))
+        # Leave the other user's zone in each of Horizon's threads.
+        await asyncio.gather(*(panels[other].page.request.get(f"{panel.url}/settings/") for _ in range(16)))
+        await panel.follow(panel.submit_button)
+
+        [(grant_id, row)] = (await panel.rows()).items()
+        assert (await service.ctx.grants.get(grant_id)).expires_at == datetime.combine(tomorrow, time(), zone)
+        assert row["Expires"].startswith(f"{tomorrow} 00:00")
+
+
+@on_releases()
 async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log_in):
     user = cloud.user("member", "operator")
     used = await service.grant(user, roles=[{"name": "member"}])
@@ -157,8 +214,8 @@ async def test_members_see_all_workload_grants_and_revoke_their_own(start, cloud
 @on_releases()
 async def test_a_partial_view_never_reports_that_a_workload_has_no_grant(start, cloud, api, log_in):
     async def fail_the_next_list():
-        api.respond("/v4/service-grants", 503, {})
-        return web.Response(status=204)
+        if await node.ctx.grants.get(single) is None:
+            api.respond("/v4/service-grants", 503, {})
 
     grantor = cloud.user("member")
     former_member = cloud.user("member", "reader", project_id=grantor.project_id)

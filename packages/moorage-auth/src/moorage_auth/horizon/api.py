@@ -36,7 +36,11 @@ _log = logging.getLogger(__name__)
 
 
 class RequestFailed(Exception):
-    """The message is meant for the user."""
+    """The message is meant for the user. `status` is the HTTP status, if the service refused the request."""
+
+    def __init__(self, message: str, status: int | None = None) -> None:
+        super().__init__(message)
+        self.status = status
 
 
 def endpoint(request: HttpRequest) -> str:
@@ -94,7 +98,7 @@ def client(request: HttpRequest, *, for_domain: bool = False) -> Iterator[Client
         yield Client(session, url)
     except (ClientException, LookupError, TypeError, ValueError) as error:  # a proxy may send any body
         _log.warning("A request to the delegation service at %s failed: %s", url, error)
-        raise RequestFailed(_describe(error)) from error
+        raise RequestFailed(_describe(error), getattr(error, "http_status", None)) from error
     finally:
         session.session.close()
 
@@ -108,6 +112,12 @@ def _describe(error: Exception) -> str:
     message = str(error.message).partition(" (HTTP ")[0]
     field, _separator, problem = message.partition(": ")
     return f"{_FIELD_LABELS[field]}: {problem}" if field in _FIELD_LABELS else message
+
+
+def session_names(request: HttpRequest) -> dict[str, str]:
+    """Return the names of the user and of their projects by ID."""
+    user = request.user
+    return {project.id: project.name for project in user.authorized_tenants} | {user.id: user.username}
 
 
 def service_names(delegation: Client, feature: str = "") -> dict[str, str]:

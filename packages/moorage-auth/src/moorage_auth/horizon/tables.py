@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from datetime import datetime
+from http import HTTPStatus
 from urllib.parse import quote_plus
 
 from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
 from django.utils import timezone
 from django.utils.html import format_html, format_html_join
 from django.utils.translation import gettext_lazy as _
@@ -65,7 +68,10 @@ class ShowDomainGrants(tables.LinkAction):
 
 
 class RevokeGrant(tables.DeleteAction):
+    """Revokes the posted IDs. Horizon's own handler would skip those that the table no longer shows."""
+
     name = "revoke"
+    preempt = True  # runs before the table is loaded
     help_text = _(
         "Whatever depends on a revoked grant stops: a stack no longer scales, and an alarm or scheduled workflow no"
         " longer acts. This cannot be undone."
@@ -83,23 +89,35 @@ class RevokeGrant(tables.DeleteAction):
         return row is None or row.revocable
 
     def handle(self, table: GrantsTable, request: HttpRequest, obj_ids: list[str]) -> HttpResponse:
-        response = super().handle(table, request, obj_ids)
+        names = api.session_names(request)
+        revoked = []
+        failed = defaultdict(list)
+        for grant_id in obj_ids:
+            try:
+                with api.client(request, for_domain=table.for_domain) as delegation:
+                    row = GrantRow.of(delegation.get_grant(grant_id), names)
+                    delegation.delete_grant(grant_id)
+                revoked.append(row)
+            except api.RequestFailed as error:
+                failed[error.status, str(error)].append(grant_id)
 
-        selected = [row for row in table.data if row.id in obj_ids]
-        for workload in sorted({row.workload for row in selected if row.workload}):
+        if revoked:
+            messages.success(request, f"{self.action_past(len(revoked))}: {', '.join(row.name for row in revoked)}")
+        for (status, reason), grant_ids in failed.items():
+            _report_failure(request, grant_ids, status, reason)
+        for workload in sorted({row.workload for row in revoked if row.workload}):
             _report_remaining(request, workload, for_domain=table.for_domain)
-        return response
 
-    def delete(self, request: HttpRequest, grant_id: str) -> None:
-        try:
-            with api.client(request, for_domain=self.table.for_domain) as delegation:
-                delegation.delete_grant(grant_id)
-        except api.RequestFailed as error:
-            messages.error(request, _("The grant may still be active. %s") % error)
-            raise
+        return redirect(request.path)  # the first page, because the current one may now be empty
 
-    def get_success_url(self, request: HttpRequest) -> str:
-        return str(request.path)  # the first page, because the current one may now be empty
+
+def _report_failure(request: HttpRequest, grant_ids: list[str], status: int | None, reason: str) -> None:
+    values = {"ids": ", ".join(grant_ids), "reason": reason}
+    if status == HTTPStatus.NOT_FOUND:  # also the response for a grant that the user may not see
+        text = _("Not found: %(ids)s. Such a grant is already revoked, or is not visible from your current project.")
+        messages.warning(request, text % values)
+    else:
+        messages.error(request, _("These grants may still be active: %(ids)s. %(reason)s") % values)
 
 
 def _report_remaining(request: HttpRequest, workload: Workload, *, for_domain: bool) -> None:

@@ -8,9 +8,11 @@ from urllib.parse import parse_qs, urlsplit
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.urls import reverse_lazy
+from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
+from django.views import View
 from horizon import forms, messages, tables
-from horizon.utils.functions import get_page_size
+from horizon.utils.functions import get_page_size, get_timezone
 
 from . import api
 from .forms import CreateGrantForm, EndOperationsForm
@@ -20,17 +22,32 @@ from .tables import URLS, DomainGrantsTable, GrantsTable
 _MAX_PAGE_SIZE = 1000
 
 
-class GrantsView(tables.DataTableView):
+class InUserTimeZone(View):
+    """Activates the user's time zone. For an AJAX request, Horizon leaves that of the thread's previous user."""
+
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponse:
+        timezone.activate(get_timezone(request) or timezone.get_default_timezone())
+        return super().dispatch(request, *args, **kwargs)
+
+
+class GrantsView(InUserTimeZone, tables.DataTableView):
     """Reads one page of grants, so the number of requests does not depend on how many there are."""
 
     table_class = GrantsTable
     template_name = "identity/service_grants/index.html"
     page_title = _("Service Grants")
 
+    def post(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponse:
+        """Run an action or apply the filter. Horizon would drop an action if the filter's text had changed too."""
+        if "action" in request.POST:
+            return self.get(request, *args, **kwargs)
+
+        self.handle_server_filter(request)
+        return redirect(request.path)
+
     def get_data(self) -> list[GrantRow]:
         table = self.get_table()
-        user = self.request.user
-        names = {project.id: project.name for project in user.authorized_tenants} | {user.id: user.username}
+        names = api.session_names(self.request)
         try:
             with api.client(self.request, for_domain=table.for_domain) as delegation:
                 page = delegation.grant_page(**self._query())
@@ -72,7 +89,7 @@ class DomainGrantsView(GrantsView):
     page_title = _("Domain's Grants")
 
 
-class ServiceFormView(forms.ModalFormView):
+class ServiceFormView(InUserTimeZone, forms.ModalFormView):
     template_name = "identity/service_grants/form.html"
     success_url = reverse_lazy(f"{URLS}:index")
     explanation = ""
