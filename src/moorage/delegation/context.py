@@ -31,6 +31,7 @@ from .store.base import Store
 from .store.deferred import DeferredStore, is_outage
 from .store.opening import location, open_store
 from .tokens.keys import KeyRepository
+from .tokens.revocation_list import RevocationList
 from .workloads.issuers import IssuerKeys
 from .writability import Writability
 
@@ -75,6 +76,7 @@ class Context:
     clients: ClientRepository
     grants: GrantRepository
     keys: KeyRepository
+    revocations: RevocationList
     audit: AuditLog
     writability: Writability
     policy: Policy
@@ -135,13 +137,15 @@ async def open_context(config: Config, *, tolerate_outage: bool = False) -> Asyn
         for keys in issuer_keys.values():
             stack.push_async_callback(keys.close)
 
+        signing_keys = KeyRepository(store, master_key, rollback)
         yield Context(
             config=config,
             store=store,
             master_key=master_key,
             clients=ClientRepository(store),
             grants=GrantRepository(store),
-            keys=KeyRepository(store, master_key, rollback),
+            keys=signing_keys,
+            revocations=RevocationList(store, signing_keys),
             audit=audit,
             writability=Writability(config, store, audit),
             policy=policy,

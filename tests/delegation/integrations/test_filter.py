@@ -9,6 +9,7 @@ import pytest
 from joserfc.jwk import OctKey
 from joserfc.util import json_b64encode
 from keystonemiddleware.exceptions import ConfigurationError
+from moorage_auth.middleware.cache import Cache
 from oslo_config import cfg
 from tests.delegation.integrations.forged import BASE, GRANT, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
 from tests.delegation.integrations.wsgi import protect
@@ -17,7 +18,6 @@ from tests.real.process import poll
 
 from moorage_auth.exceptions import TokenRejected
 from moorage_auth.middleware import filter_factory
-from moorage_auth.middleware.cache import Cache
 
 pytestmark = pytest.mark.usefixtures("frozen")
 JWKS, REVOCATIONS = "/v4/oauth2/a/jwks", "/v4/oauth2/a/jwks/revocation"

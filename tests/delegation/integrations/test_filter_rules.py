@@ -13,6 +13,7 @@ import pytest
 import webob
 from keystoneauth1.exceptions import ClientException
 from keystonemiddleware import auth_token
+from moorage_auth.middleware.resolver import Resolver
 from tests.delegation.integrations.forged import BASE, GRANT, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
 from tests.delegation.integrations.wsgi import protect
 
@@ -20,7 +21,6 @@ from moorage_auth.exceptions import TokenRejected, Unavailable
 from moorage_auth.middleware import filter as filter_module
 from moorage_auth.middleware.claims import check_claims, v3_token
 from moorage_auth.middleware.issuers import Issuers
-from moorage_auth.middleware.resolver import Resolver
 from moorage_auth.middleware.validator import MAX_TOKEN_LIFETIME, Validator, cached_peek
 from moorage_auth.transport import Transport
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import ssl
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
+from http.cookiejar import DefaultCookiePolicy
 from time import monotonic
 from typing import Any, TypeVar
 
@@ -63,6 +65,14 @@ class TlsAdapter(HTTPAdapter):
         conn.conn_kw["ssl_context"] = context
 
 
+def open_session(extra_ca: str | None) -> requests.Session:
+    session = requests.Session()
+    session.mount("https://", TlsAdapter(extra_ca))
+    # A load balancer's cookie would send a repeated request to the node that has just failed.
+    session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
+    return session
+
+
 @dataclass(frozen=True)
 class Transport:
     """Opens a connection per request, so that a rotated SVID or trust bundle takes effect at once.
@@ -88,24 +98,21 @@ class Transport:
     ) -> tuple[int, Json]:
         """Return the status and JSON body of a definite response, or raise Unavailable."""
         url = self.endpoint.rstrip("/") + path
-        session = requests.Session()
-        session.mount("https://", TlsAdapter(self.extra_ca))
         try:
-            response = session.request(
-                method,
-                url,
-                data=form,
-                json=json,
-                headers=headers,
-                verify=self.verify,
-                cert=self.cert,
-                timeout=(min(self.timeout, CONNECT_TIMEOUT), self.timeout),
-                allow_redirects=False,
-            )
+            with self._session() as session:
+                response = session.request(
+                    method,
+                    url,
+                    data=form,
+                    json=json,
+                    headers=headers,
+                    verify=self.verify,
+                    cert=self.cert,
+                    timeout=(min(self.timeout, CONNECT_TIMEOUT), self.timeout),
+                    allow_redirects=False,
+                )
         except OSError as error:
             raise Unreachable(f"Cannot reach {url}: {error}") from None
-        finally:
-            session.close()
 
         status = response.status_code
         if status == 204:
@@ -124,6 +131,9 @@ class Transport:
             raise Unavailable(f"{url} did not return a JSON object; check the configured URL", http_status=status)
         return status, body
 
+    def _session(self) -> AbstractContextManager[requests.Session]:
+        return open_session(self.extra_ca)
+
     def fail_over(self, send: Callable[[], T]) -> T:
         """Call `send` again after a node's failure, until `timeout` has passed. It must be safe to repeat."""
         deadline = monotonic() + self.timeout
@@ -135,9 +145,10 @@ class Transport:
                     raise
         return send()
 
-    def describe_token(self, token: str) -> Json | None:
-        """The token's current Identity v3 body, with the catalog, or None if it is no longer valid."""
-        status, body = self.request("GET", "/v3/auth/tokens", headers={"X-Auth-Token": token, "X-Subject-Token": token})
+    def describe_token(self, token: str, *, with_catalog: bool = True) -> Json | None:
+        """The token's current Identity v3 body, or None if it is no longer valid."""
+        path = "/v3/auth/tokens" if with_catalog else "/v3/auth/tokens?nocatalog"
+        status, body = self.request("GET", path, headers={"X-Auth-Token": token, "X-Subject-Token": token})
         if status in (401, 404):
             return None
         if status != 200 or not isinstance(body.get("token"), dict):

@@ -20,7 +20,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.ratelimit import Limit, RateLimiter, client_network
 
-from . import openapi
+from . import keys, openapi
 from .refusals import audit_refusal
 from .requests import LISTENER, Listener, anonymous_limits, authenticated
 from .responses import error_response, json_response
@@ -89,7 +89,7 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
     authenticated.set(None)
 
     try:
-        _limit_address(ctx, request)
+        _limit_address(ctx, route, request)
         for name, value in request.match_info.items():
             if not _PATH_PATTERNS[name].fullmatch(value):
                 raise ApiError(404, "not_found", f"{name}: must match {PATH_PARAMETERS[name]}")
@@ -130,10 +130,17 @@ def report_failure(error: Exception, operation: str) -> ApiError:
     return error
 
 
-def _limit_address(ctx: Context, request: web.Request) -> None:
+def _limit_address(ctx: Context, route: Route, request: web.Request) -> None:
     limiter = request.app.get(_ADDRESS_LIMITER)
     options = ctx.config.rate_limit_global_ip
-    if limiter is not None and request.remote:
+    if limiter is not None and request.remote and not _is_poll(ctx, route, request):
         forwarded_for = ",".join(request.headers.getall("X-Forwarded-For", ()))
         network = client_network(request.remote, forwarded_for, options.trusted_proxies)
         limiter.charge(network, Limit(options.burst_size, options.replenish_rate_per_second * 60))
+
+
+def _is_poll(ctx: Context, route: Route, request: web.Request) -> bool:
+    """Whether a filter continues its revocation list. A host has many workers, and a limit would delay revocations."""
+    if route.handler is not keys.revoked_tokens or "after" not in request.query:
+        return False
+    return ctx.revocations.continues(request.match_info["domain_id"], request.query["after"])

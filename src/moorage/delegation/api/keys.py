@@ -13,8 +13,9 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import not_found
 from moorage.delegation.tokens import rotation
 from moorage.delegation.tokens.keys import JWKS_MAX_AGE, Keyring
+from moorage.delegation.tokens.revocation_list import RevocationQuery
 
-from .requests import read_json, user
+from .requests import read_json, read_query, user
 from .responses import json_response
 
 
@@ -56,10 +57,16 @@ async def jwks(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def revoked_tokens(ctx: Context, request: web.Request) -> web.Response:
-    """List the token IDs that emergency rotations revoked."""
-    revoked = (await _keyring(ctx, request)).revoked_jtis
-    now = time.time()
-    return _cacheable({"revoked_jtis": [jti for jti, until in revoked.items() if until > now]}, 60)
+    """List the token IDs that emergency rotations revoked. With `after`, add the key IDs and recent changes."""
+    cursor = read_query(request, RevocationQuery).after
+    if cursor is None:
+        return _cacheable({"revoked_jtis": (await _keyring(ctx, request)).revoked(time.time())}, 60)
+
+    ctx.keystone.clock.check()
+    body = await ctx.revocations.since(request.match_info["domain_id"], cursor, ctx.keystone.clock.earliest())
+    if body is None:
+        raise not_found("signing key")
+    return json_response(body)
 
 
 async def ensure_key(ctx: Context, request: web.Request) -> web.Response:

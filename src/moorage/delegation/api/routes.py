@@ -22,6 +22,7 @@ from moorage.delegation.grants.models import GrantCreateBody, GrantQuery
 from moorage.delegation.grants.trusts import TrustCreateBody
 from moorage.delegation.models import ID_PATTERN, SERVICE_TYPE_PATTERN, Record
 from moorage.delegation.tokens.operations import OperationRevocationBody
+from moorage.delegation.tokens.revocation_list import RevocationQuery
 from moorage.delegation.tokens.rotation import ConfirmBody, KeyStatus, RotateBody
 from moorage.delegation.workloads.comparison import Comparison, ComparisonBody
 from moorage.delegation.workloads.models import NAME_PATTERN
@@ -86,7 +87,7 @@ API: Final = (
     Route("GET", _DOMAIN + "/.well-known/openid-configuration", keys.discovery, "none"),
     Route("GET", WELL_KNOWN + _DOMAIN, keys.server_metadata, "none"),
     Route("GET", _DOMAIN + "/jwks", keys.jwks, "none"),
-    Route("GET", _DOMAIN + "/jwks/revocation", keys.revoked_tokens, "none"),
+    Route("GET", _DOMAIN + "/jwks/revocation", keys.revoked_tokens, "none", query=RevocationQuery),
     Route("POST", _DOMAIN + "/ensure-signing-key", keys.ensure_key, result=_KEY),
     Route("POST", _DOMAIN + "/rotate-signing-key", keys.rotate_key, body=RotateBody, result=_KEY),
     Route("POST", _DOMAIN + "/confirm-rotate-signing-key", keys.confirm_rotation, body=ConfirmBody, result=_KEY),

@@ -37,7 +37,7 @@ async def create_client(ctx: Context, caller: Caller, domain_id: str, request: C
     async def prepare(transaction: Transaction) -> Event:
         rules.check_conflicts(client, await ctx.clients.all_for_update(transaction))
         await ctx.keys.ensure(domain_id)
-        ctx.clients.save(transaction, client)
+        ctx.clients.add(transaction, client)
         return _event("oauth2_client.create", caller, None, client)
 
     await ctx.audit.transact(ctx.store, prepare)

@@ -13,6 +13,7 @@ from typing import Final
 import orjson
 import structlog
 
+from moorage.delegation.access_changes import record_change
 from moorage.delegation.migrations import read_client
 from moorage.delegation.spiffe.ids import SpiffeId
 from moorage.delegation.store.base import Store, Transaction, iterate
@@ -63,6 +64,11 @@ class ClientRepository:
         transaction.put(_REGISTRY)
 
     def save(self, transaction: Transaction, client: Client) -> None:
+        """Store a client that may already hold tokens."""
+        self.add(transaction, client)
+        record_change(transaction, f"client/{client.client_id}")
+
+    def add(self, transaction: Transaction, client: Client) -> None:
         self.fence(transaction)
         transaction.put(f"client/{client.client_id}", client.to_bytes())
         for pattern in client.spiffe_ids if client.enabled else ():

@@ -28,6 +28,7 @@ from typing import Final, Literal
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
+from moorage.delegation.access_changes import record_change
 from moorage.delegation.config import MAX_CLOCK_SKEW, MAX_TOKEN_LIFETIME
 from moorage.delegation.models import Record
 from moorage.delegation.store.base import Store, Transaction, iterate
@@ -95,6 +96,11 @@ def enabled_counter(grant: Grant) -> str:
 @lru_cache(maxsize=256)  # a redemption reads its grant twice
 def _parse(value: bytes) -> Grant:
     return Grant.model_validate_json(value)
+
+
+def _may_have_tokens(grant: Grant) -> bool:
+    """A token never outlives its grant, and the change that disabled a grant has covered its tokens."""
+    return grant.enabled and (grant.expires_at is None or grant.expires_at.timestamp() > time.time())
 
 
 def _counters(grant: Grant | None) -> set[str]:
@@ -193,6 +199,8 @@ class GrantRepository:
         elif old is not None:
             transaction.delete(record_key(old.id))
             transaction.put(f"grant-deleted/{old.id}", keep_until=time.time() + MAX_TOKEN_LIFETIME + MAX_CLOCK_SKEW)
+        if old is not None and _may_have_tokens(old):
+            record_change(transaction, f"grant/{old.id}")
         old_keys = _index_keys(old)
         new_keys = _index_keys(new)
         for key in old_keys - new_keys:

@@ -22,7 +22,7 @@ _SWEEP_BATCH: Final = 50
 
 
 class Entry(NamedTuple):
-    """A stored value. Its revision is positive, changes with every write and is never reused for the same key."""
+    """A stored value. Its revision is positive, and higher than that of every earlier commit."""
 
     key: str
     value: bytes
@@ -57,8 +57,13 @@ class Store(Protocol):
     async def get(self, *keys: str) -> list[Entry | None]:
         """Read any number of keys. Up to 100 keys come from one snapshot."""
 
-    async def scan(self, prefix: str, *, limit: int, after: str = "", reverse: bool = False) -> list[Entry]:
-        """List keys under a prefix in order, starting past `prefix + after` if `after` is given."""
+    async def scan(
+        self, prefix: str, *, limit: int, after: str = "", reverse: bool = False, newer_than: int = 0
+    ) -> list[Entry]:
+        """List keys under a prefix in order, starting past `prefix + after` if `after` is given.
+
+        Entries whose revision is not above `newer_than` are left out.
+        """
 
     async def commit(self, transaction: Transaction) -> bool:
         """Apply a transaction durably, or return False if an expected revision does not match."""
@@ -113,11 +118,11 @@ async def transact(store: Store, prepare: Callable[[Transaction], Awaitable[T]])
     raise Unavailable("the store", "too many conflicting writes")
 
 
-async def iterate(store: Store, prefix: str) -> AsyncIterator[Entry]:
-    """Yield every entry under a prefix, reading one page at a time."""
+async def iterate(store: Store, prefix: str, newer_than: int = 0) -> AsyncIterator[Entry]:
+    """Yield every entry under a prefix whose revision is above `newer_than`, reading one page at a time."""
     after = ""
     while True:
-        page = await store.scan(prefix, after=after, limit=_PAGE)
+        page = await store.scan(prefix, after=after, limit=_PAGE, newer_than=newer_than)
         for entry in page:
             yield entry
         if len(page) < _PAGE:

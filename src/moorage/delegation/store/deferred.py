@@ -61,8 +61,10 @@ class DeferredStore:
     async def get(self, *keys: str) -> list[Entry | None]:
         return await self._opened().get(*keys)
 
-    async def scan(self, prefix: str, *, limit: int, after: str = "", reverse: bool = False) -> list[Entry]:
-        return await self._opened().scan(prefix, limit=limit, after=after, reverse=reverse)
+    async def scan(
+        self, prefix: str, *, limit: int, after: str = "", reverse: bool = False, newer_than: int = 0
+    ) -> list[Entry]:
+        return await self._opened().scan(prefix, limit=limit, after=after, reverse=reverse, newer_than=newer_than)
 
     async def commit(self, transaction: Transaction) -> bool:
         return await self._opened().commit(transaction)

@@ -100,10 +100,14 @@ class EtcdStore:
             entries += (next(iter(self._entries(item["response_range"])), None) for item in reply["responses"])
         return entries
 
-    async def scan(self, prefix: str, *, limit: int, after: str = "", reverse: bool = False) -> list[Entry]:
+    async def scan(
+        self, prefix: str, *, limit: int, after: str = "", reverse: bool = False, newer_than: int = 0
+    ) -> list[Entry]:
         if limit <= 0:  # etcd would take it as "no limit"
             return []
         request = self._range(prefix, after, limit, reverse=reverse)
+        if newer_than:  # like an order, this makes etcd load the whole range
+            request["min_mod_revision"] = str(newer_than + 1)
         return self._entries(await self._call("range", request, repeatable=True))
 
     async def commit(self, transaction: Transaction) -> bool:

@@ -76,10 +76,12 @@ class SqliteStore:
                 found[entry.key] = entry
         return [found.get(key) for key in keys]
 
-    async def scan(self, prefix: str, *, limit: int, after: str = "", reverse: bool = False) -> list[Entry]:
+    async def scan(
+        self, prefix: str, *, limit: int, after: str = "", reverse: bool = False, newer_than: int = 0
+    ) -> list[Entry]:
         return self._read(
-            f"WHERE key >= ? AND key < ? ORDER BY key {'DESC' if reverse else 'ASC'} LIMIT ?",
-            (*key_range(prefix, after, reverse=reverse), max(limit, 0)),
+            f"WHERE key >= ? AND key < ? AND revision > ? ORDER BY key {'DESC' if reverse else 'ASC'} LIMIT ?",
+            (*key_range(prefix, after, reverse=reverse), newer_than, max(limit, 0)),
         )
 
     async def commit(self, transaction: Transaction) -> bool:

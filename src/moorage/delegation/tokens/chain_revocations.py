@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from urllib.parse import quote
 
+from moorage.delegation.access_changes import OPERATIONS, record_change
 from moorage.delegation.models import Record
 from moorage.delegation.store.base import Store, Transaction
 
@@ -36,6 +37,7 @@ async def save(store: Store, transaction: Transaction, revocation: ChainRevocati
     transaction.expect(key, entry)
     if entry is None or int(entry.value) < revocation.issued_before:
         transaction.put(key, b"%d" % revocation.issued_before, keep_until=revocation.keep_until)
+        record_change(transaction, OPERATIONS)
 
 
 async def is_revoked(store: Store, user_id: str, root: ExchangeContext) -> bool:

@@ -66,6 +66,9 @@ class Keyring(Record):
     def published(self, now: float) -> list[PublicKey]:
         return [self.primary, self.next, *(key for key in self.previous if key.published_until > now)]
 
+    def revoked(self, now: float) -> list[str]:
+        return [jti for jti, until in self.revoked_jtis.items() if until > now]
+
     def rotated(self, primary: SigningKey, next_key: SigningKey, now: int, *, withdraw: bool = False) -> Keyring:
         """Switch keys. Unless they are withdrawn, old keys stay published until their tokens have expired."""
         old = self.primary

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Hashable
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cached_property, partial
 from time import perf_counter, sleep
 from typing import Any
 
+import requests
+
 from moorage_auth.exceptions import Unavailable
-from moorage_auth.transport import Json, Transport, is_node_failure
+from moorage_auth.transport import Json, Transport, is_node_failure, open_session
 
 Send = Callable[[], tuple[int, Json]]
 
@@ -95,9 +98,16 @@ def _has_stalled(started: float) -> bool:
 
 @dataclass(frozen=True)
 class GuardedTransport(Transport):
-    """Only for reads, because a request can be repeated."""
+    """Only for reads, because a request can be repeated. It keeps its connections open, because it polls."""
 
     breaker: CircuitBreaker = field(default_factory=CircuitBreaker)
+
+    @cached_property
+    def _kept_session(self) -> requests.Session:
+        return open_session(self.extra_ca)
+
+    def _session(self) -> AbstractContextManager[requests.Session]:
+        return nullcontext(self._kept_session)
 
     def request(self, method: str, path: str, **options: Any) -> tuple[int, Json]:
         key = (path, *options.get("headers", {}).values())

@@ -10,6 +10,7 @@ from typing import Any
 from moorage_auth.exceptions import TokenRejected
 from moorage_auth.transport import Json
 
+MAX_TOKEN_LIFETIME = 3600
 _UNSAFE_IN_HEADER = re.compile(r"[\x00-\x1f\x7f]")
 
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NamedTuple
 
 import webob
 import webob.exc
@@ -17,13 +18,12 @@ from moorage_auth.transport import Json, Transport
 
 from .actor_log import VALID_TOKEN, ActorLog
 from .breaker import CircuitBreaker, GuardedTransport
-from .cache import FAILURE_SECONDS
-from .catalogs import Catalogs
-from .claims import v3_token
+from .changes import Changes
+from .freshness import FAILURE_SECONDS
 from .issuers import Issuers
+from .live_checks import LiveChecks
 from .options import DEFAULT_TIMEOUT, read_options
-from .resolver import Resolver
-from .validator import Validator
+from .validator import Validator, ValidToken
 
 _IDENTITY_PREFIXES = (
     *("HTTP_X_USER_", "HTTP_X_ROLE", "HTTP_X_PROJECT_", "HTTP_X_TENANT", "HTTP_X_DOMAIN_", "HTTP_X_SERVICE_"),
@@ -31,24 +31,47 @@ _IDENTITY_PREFIXES = (
 )
 
 
+class _Worker(NamedTuple):
+    """What one process knows about delegated tokens."""
+
+    pid: int
+    validator: Validator
+    checks: LiveChecks
+
+
 class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
     def __init__(self, app: object, conf: dict[str, Any]) -> None:
         super().__init__(ActorLog(app), conf)
-        options = read_options(self._conf.oslo_conf_obj, conf)
-        transport = self._create_transport(options)
+        self._options = read_options(self._conf.oslo_conf_obj, conf)
+        self._last_worker = self._create_worker(self._options)
+
+    @property
+    def _worker(self) -> _Worker:
+        """A forked process starts afresh. It would share its parent's connections, and inherit locks that are held."""
+        if self._last_worker.pid != os.getpid():
+            self._last_worker = self._create_worker(self._options)
+        return self._last_worker
+
+    def _create_worker(self, options: dict[str, Any]) -> _Worker:
         own_type = self._conf.get("service_type")
-        self._validator = Validator(
-            Issuers(transport),
+        outage_seconds = self._conf.get("token_cache_time")
+        changes = Changes()
+
+        # Each has its own transport, so that checks that wait for a hung Keystone never delay the revocation list.
+        issuers = Issuers(self._create_transport(options), changes, outage_seconds)
+        checks = LiveChecks(
+            self._create_transport(options), changes, outage_seconds, with_catalog=self._include_service_catalog
+        )
+
+        validator = Validator(
+            issuers,
             options["public_endpoint"],
             service_types=_with_aliases(options["service_types"] or ([own_type] if own_type else [])),
             domain_ids=frozenset(options["domain_ids"]),
             require_project_domain_match=options["require_project_domain_match"],
             clock_skew=options["clock_skew"],
         )
-        self._catalogs = Catalogs(transport)
-        self._resolver = Resolver(transport, options["resolver_cache_time"])
-        self._resolve_grants = options["resolve_grants"]
-        self._resolve_tokens = options["resolve_tokens"]
+        return _Worker(os.getpid(), validator, checks)
 
     def _create_transport(self, options: dict[str, Any]) -> Transport:
         """Create the transport to the delegation service.
@@ -71,7 +94,7 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
                 del request.environ[name]
         if not request.user_token:
             scheme, _, bearer = request.headers.get("Authorization", "").partition(" ")
-            if scheme.lower() == "bearer" and self._validator.recognizes(bearer.strip()):
+            if scheme.lower() == "bearer" and self._worker.validator.recognizes(bearer.strip()):
                 request.headers["X-Auth-Token"] = bearer.strip()
         response = super().process_request(request)
         delegation = (request.token_info or {}).get("token", {}).get("OS-DELEGATION")
@@ -97,32 +120,17 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
         return {"token": body} if body else super().fetch_token(token, allow_expired=allow_expired)
 
     def _validate_delegated(self, token: str, allow_expired: bool) -> Json | None:
-        if (claims := self._validator.validate(token, allow_expired=allow_expired)) is None:
+        worker = self._worker
+        valid = worker.validator.validate(token, allow_expired=allow_expired)
+        if valid is None:
             return None
 
-        body = self._describe(token, claims)
-        if not self._include_service_catalog:
-            body.pop("catalog", None)
-        elif "catalog" not in body:
-            body["catalog"] = self._catalogs.get(token, claims)
+        is_expired = valid.claims["exp"] <= time.time()
+        return self._describe_expired(valid) if is_expired else worker.checks.describe(valid)
 
-        return body
-
-    def _describe(self, token: str, claims: Json) -> Json:
-        if claims["exp"] <= time.time():
-            return self._check_expired(token, claims)
-        if self._resolve_grants:
-            self._resolver.check_grant(claims)
-        body = v3_token(claims)
-        return self._resolver.refresh(token, body) if self._resolve_tokens else body
-
-    def _check_expired(self, token: str, claims: Json) -> Json:
-        """Ask the delegation service whether an expired token is still acceptable.
-
-        Only the delegation service can extend a token's life, because that needs the live checks.
-        """
+    def _describe_expired(self, token: ValidToken) -> Json:
         try:
-            return self._resolver.check_expired(token, claims, v3_token(claims), self._auth.get_token(self._session))
+            return self._worker.checks.describe_expired(token, self._auth.get_token(self._session))
         except Unavailable as error:
             if error.http_status == 401:
                 self._auth.invalidate()

@@ -23,17 +23,16 @@ OPTIONS: list[cfg.Opt] = [
     cfg.BoolOpt("require_project_domain_match", default=False, help="Reject projects outside the user's domain."),
     cfg.IntOpt("clock_skew", default=60, min=0, max=60, help="Seconds by which the issuer's clock may be ahead."),
     cfg.StrOpt("cafile", help="CAs of the delegation service. Defaults to the public CAs and auth_token's cafile."),
-    cfg.StrOpt("certfile", help="This service's X.509-SVID, for resolve_grants."),
+    cfg.StrOpt("certfile", help="This service's X.509-SVID, if endpoint is the internal listener."),
     cfg.StrOpt("keyfile", help="Private key for certfile."),
     cfg.IntOpt(
         "timeout",
         min=1,
         help=f"Seconds allowed per request. Defaults to auth_token's http_connect_timeout, or {DEFAULT_TIMEOUT}.",
     ),
-    cfg.BoolOpt("resolve_grants", default=False, help="Check each token against its grant on the internal listener."),
-    cfg.BoolOpt("resolve_tokens", default=False, help="Check live roles and revocation for each token."),
-    cfg.IntOpt("resolver_cache_time", default=10, min=0, max=900, help="Seconds to cache a resolved grant or token."),
 ]
+_ALWAYS_ON = ("resolve_grants", "resolve_tokens", "resolver_cache_time")
+"""Lines that a paste file may still have. Refusing them like a misspelled option would stop the API."""
 
 
 def list_opts() -> list[tuple[str, list[cfg.Opt]]]:
@@ -51,14 +50,10 @@ def read_options(conf: cfg.ConfigOpts, paste: Mapping[str, Any]) -> dict[str, An
             values[name] = option.type(overrides.pop(name)) if name in overrides else conf[GROUP][name]
         except ValueError as error:
             raise ConfigurationError(f"[{GROUP}] {name}: {error}") from None
-    if overrides:
-        raise ConfigurationError(f"{PASTE_PREFIX}{min(overrides)}: unknown option; choose from {', '.join(values)}")
+    if unknown := overrides.keys() - _ALWAYS_ON:
+        raise ConfigurationError(f"{PASTE_PREFIX}{min(unknown)}: unknown option; choose from {', '.join(values)}")
     if not values["public_endpoint"]:
         raise ConfigurationError(f"[{GROUP}] public_endpoint: required; copy it from the delegation service's [oauth2]")
     if bool(values["certfile"]) != bool(values["keyfile"]):
         raise ConfigurationError(f"[{GROUP}] certfile: set both certfile and keyfile, or neither")
-    if values["resolve_grants"] and not (values["certfile"] and values["endpoint"]):
-        raise ConfigurationError(
-            f"[{GROUP}] resolve_grants: set certfile, keyfile and the internal listener's endpoint"
-        )
     return values

@@ -8,7 +8,7 @@ import time
 from collections.abc import Collection
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
 
 import jwt
 
@@ -16,15 +16,21 @@ from moorage_auth.exceptions import TokenRejected
 from moorage_auth.transport import Json
 from moorage_auth.unverified import peek
 
-from .claims import check_claims, require
+from .claims import MAX_TOKEN_LIFETIME, check_claims, require
 from .issuers import ALGORITHM, Issuers
 
-MAX_TOKEN_LIFETIME = 3600
 # The domain comes from an unverified claim and becomes part of a URL.
 _DOMAIN_ID = re.compile(r"[A-Za-z0-9_-]{1,64}")
 _MAX_CACHED_LENGTH = 4096
 
 cached_peek = lru_cache(maxsize=128)(peek)
+
+
+class ValidToken(NamedTuple):
+    text: str
+    claims: Json
+    issued_at: float
+    """On this worker's monotonic clock."""
 
 
 @dataclass(frozen=True)
@@ -40,8 +46,8 @@ class Validator:
         """Whether the token says that it comes from the configured delegation service."""
         return self._origin(token) is not None
 
-    def validate(self, token: str, *, allow_expired: bool = False) -> Json | None:
-        """Return the verified claims, or None for another issuer's token. Raises TokenRejected or Unavailable."""
+    def validate(self, token: str, *, allow_expired: bool = False) -> ValidToken | None:
+        """Return the verified token, or None for another issuer's token. Raises TokenRejected or Unavailable."""
         if (origin := self._origin(token)) is None:
             return None
         domain_id, header, expiry = origin
@@ -55,12 +61,13 @@ class Validator:
         require(type(expiry) is int, "exp: must be an integer")
         require(allow_expired or time.time() < expiry, "exp: expired")
 
-        claims = self._decode(token, domain_id, header["kid"])
+        issuer = self.issuers.with_key(domain_id, header["kid"])
+        claims = self._decode(token, domain_id, issuer.keys[header["kid"]])
         if self.require_project_domain_match:
             project_domain_id = claims["openstack_context"]["project_domain_id"]
             require(project_domain_id == domain_id, "project_domain_id: differs from the issuer's domain")
-        require(not self.issuers.is_revoked(domain_id, claims["jti"]), "jti: revoked")
-        return claims
+        require(claims["jti"] not in issuer.revoked_token_ids, "jti: revoked")
+        return ValidToken(token, claims, issuer.monotonic_time(claims["iat"]))
 
     def _origin(self, token: str) -> tuple[str, Json, Any] | None:
         """The unverified domain, header and expiry of a token that names this issuer."""
@@ -73,8 +80,7 @@ class Validator:
             return None
         return issuer[len(prefix) :], header, claims.get("exp")
 
-    def _decode(self, token: str, domain_id: str, key_id: str) -> Json:
-        key = self.issuers.key(domain_id, key_id)
+    def _decode(self, token: str, domain_id: str, key: jwt.PyJWK) -> Json:
         audience = f"openstack-apis:{domain_id}"
         audiences = (audience, *(f"{audience}:{service_type}" for service_type in self.service_types))
         claims: Json = json.loads(verified_payload(token, key, domain_id, audiences, self.clock_skew))
