@@ -37,7 +37,6 @@ config_file = {paste_file}
 [delegation_auth]
 public_endpoint = http://{address}
 service_types = image
-resolve_tokens = true
 """
 
 
@@ -164,7 +163,7 @@ def revoke(demo: Demo, workload: Workload) -> None:
     expect(workload.is_refused(), "the workload can no longer log in")
 
     poll(lambda: demo.glance_status(access_token) == 401, what="Glance rejects the access token", limit=60)
-    log("  Glance rejects the access token once its cache has expired, because resolve_tokens is on")
+    log("  Glance rejects the access token too, within five seconds")
 
 
 def show_audit_trail(demo: Demo) -> None:

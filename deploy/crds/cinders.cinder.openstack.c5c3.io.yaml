@@ -508,11 +508,6 @@ spec:
                         pattern: ^[-._a-zA-Z0-9]*$
                     required:
                     - name
-                  resolveTokens:
-                    type: boolean
-                    description: Checks each token with the service every 10 seconds. Otherwise a revoked one can work until
-                      it expires.
-                    default: false
                 required:
                 - publicEndpoint
               internalTenant:

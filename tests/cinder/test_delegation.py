@@ -46,6 +46,7 @@ async def test_one_field_turns_the_filter_on_and_off(harness):
 
     conf = read_ini((await api_files(harness))["cinder.conf"])
     assert conf["delegation_auth"]["public_endpoint"] == DELEGATION["publicEndpoint"]
+    assert conf["delegation_auth"]["resolve_tokens"] == "true"
     assert conf["keystone_authtoken"] == authtoken
     assert 8443 in allowed_ports(await harness.get(NETWORK_POLICY, "cinder"))
     assert {item["status"] for item in (await harness.get(CINDER, "cinder"))["status"]["conditions"]} == {"True"}

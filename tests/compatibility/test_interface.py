@@ -7,8 +7,12 @@ import pytest
 from tests.compatibility.interface import CATEGORIES, recorded
 from tests.compatibility.releases import RELEASES
 from tests.compatibility.signatures import signatures
+from tests.real.environments import ROOT
 
 from moorage.compat import MOVED_MODULES
+
+REMOVED = {"crd Cinder.spec.delegation.resolveTokens"}
+"""Each of these has an upgrade step in the changelog."""
 
 
 def released(category):
@@ -19,7 +23,12 @@ def released(category):
 
 @pytest.mark.parametrize("category", CATEGORIES)
 def test_released_names_remain(category):
-    assert released(category) - set(CATEGORIES[category]()) == set()
+    assert released(category) - set(CATEGORIES[category]()) <= REMOVED
+
+
+@pytest.mark.parametrize("line", sorted(REMOVED))
+def test_removed_name_is_in_the_changelog(line):
+    assert line.rpartition(".")[2] in (ROOT / "CHANGELOG.md").read_text()
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -6,6 +6,7 @@ from contextlib import AsyncExitStack
 import aiohttp
 import pytest
 from aiohttp.test_utils import RawTestServer
+from tests.delegation.filter_clock import FilterClock
 from tests.delegation.harness import RecordingProxy, running_service
 from tests.real.delegation.cloud import running_cloud
 
@@ -69,3 +70,8 @@ def advance(time_machine, monkeypatch):
     """Let time pass for the service. Keystone's clock stays where it is, so the service must not compare the two."""
     monkeypatch.setattr(KeystoneClock, "leads", lambda _: [(0, 0)])
     return lambda seconds: time_machine.move_to(time.time() + seconds, tick=True)
+
+
+@pytest.fixture
+def filter_clock(monkeypatch):
+    return FilterClock(monkeypatch)

@@ -55,8 +55,6 @@ def test_default_route_is_the_filter(run, words, paste_file, types):
     assert merged(snippets, paste_file)["filter:authtoken"]["paste.filter_factory"].startswith("moorage_auth.")
     assert types <= set(conf["delegation_auth"]["service_types"].split(","))
     assert "keystone_authtoken" not in conf
-    assert "900 seconds" in str(snippets)
-    assert "#resolve_tokens = true" in str(snippets)
 
 
 @pytest.mark.parametrize("service", ["aodh", "mistral", "ironic", "zaqar"])

@@ -430,15 +430,15 @@ moorage_auth/middleware/claims.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]
 moorage_auth/middleware/validator.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]
-moorage_auth/middleware/resolver.py:
-  tests: [tests/delegation/integrations/test_filter_rules.py]
-  equivalent:
-    - reason: The size of the cache decides nothing.
-      mutants:
-        - "Resolver.__init__: self._grants = Cache(self._fetch_grant, size=4096) -> self._grants = Cache(self._fetch_grant, size=4097)"
+moorage_auth/middleware/changes.py:
+  tests: [tests/delegation/integrations/test_filter_revocation.py]
+  functions: [add, last_version, _subjects]
+moorage_auth/middleware/live_checks.py:
+  tests: [tests/delegation/integrations/test_filter_revocation.py, tests/delegation/integrations/test_filter_rules.py]
+  functions: [describe, describe_expired, _last, _last_check, _check, _body, _authority]
 moorage_auth/middleware/filter.py:
   tests: [tests/delegation/integrations/test_filter_rules.py]
-  functions: [process_request, fetch_token, _validate_delegated, _describe, _check_expired, _actor_headers]
+  functions: [process_request, fetch_token, _validate_delegated, _describe_expired, _actor_headers]
   equivalent:
     - reason: With a response, the API is not called, so nobody sees the headers.
       mutants:

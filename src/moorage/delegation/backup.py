@@ -216,7 +216,7 @@ async def _replace_signing_keys(
     async def prepare(old: Keyring, transaction: Transaction) -> Event:
         domain_id = old.domain_id
         new = old.rotated(keys.generate(domain_id), keys.generate(domain_id), int(time.time()), withdraw=True)
-        # Offline validators trust the withdrawn keys until their cache expires.
+        # A validator that reads only the key set trusts the withdrawn keys until its cache expires.
         revoked = dict.fromkeys(history.revoked_jtis[domain_id], int(time.time()) + RETIREMENT_DELAY)
         new = new.model_copy(update={"emergency": None, "revoked_jtis": new.revoked_jtis | revoked})
         keys.save(transaction, new)

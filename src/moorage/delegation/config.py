@@ -156,7 +156,7 @@ class OAuth2Options(Section):
 
 class DelegationOptions(Section):
     service_token_lifetime: Annotated[int, Field(ge=1, le=MAX_TOKEN_LIFETIME)] = 900
-    """Lifetime of access tokens in seconds. Offline validators accept a revoked token for this long."""
+    """Lifetime of access tokens in seconds. Ceph's object gateway accepts a revoked token for this long."""
     allow_expired_window: Annotated[int, Field(ge=0, le=172_800)] = 86400
     """Seconds after its expiry for which a token is accepted together with a service token. 0 turns this off."""
     max_operation_lifetime_limit: Annotated[int, Field(ge=1)] = 86400

@@ -1,23 +1,32 @@
-"""A scripted HTTPS peer, for forged tokens and failures that the real delegation service never produces."""
+"""Scripted peers, for forged tokens and failures that the real delegation service never produces."""
 
 import json
 import ssl
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
 from urllib.parse import parse_qs
 
 import pytest
 import time_machine
+from keystonemiddleware import auth_token
+from tests.delegation.integrations.forged import BASE, claims_of, roles
+from tests.delegation.integrations.scripted_service import ScriptedService
+from tests.delegation.integrations.wsgi import protect
 from tests.real.certificates import Authority
+
+from moorage_auth.middleware import filter as filter_module
+from moorage_auth.middleware.claims import v3_token
 
 
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         form = parse_qs(self.rfile.read(int(self.headers.get("Content-Length", 0))).decode())
-        self.server.requests.append((self.path, form))
+        path = self.path.partition("?after=")[0]
+        self.server.requests.append((path, form))
         self.server.last_headers = self.headers
-        route = self.server.routes.get(self.path, (404, {}))
+        route = self.server.routes.get(path, (404, {}))
         response = route() if callable(route) else route
         if response is None:
             return
@@ -68,6 +77,35 @@ def peer(tmp_path):
 @pytest.fixture
 def frozen(monkeypatch):
     """A stopped clock for the wall time and the filter's caches; advance it with `shift(seconds)`."""
-    monkeypatch.setattr("moorage_auth.middleware.cache.monotonic", time.time)
+    monkeypatch.setattr("moorage_auth.middleware.freshness.monotonic", time.time)
     with time_machine.travel(int(time.time()), tick=False) as traveller:
         yield traveller
+
+
+@pytest.fixture
+def delegation():
+    return ScriptedService()
+
+
+@pytest.fixture
+def api(delegation, monkeypatch):
+    """Build a protected API. Keystone accepts only the token `fernet`, which has the service role."""
+
+    def from_keystone(_filter, token, allow_expired):
+        if token != "fernet":
+            raise auth_token.InvalidToken
+        body = v3_token(claims_of({"openstack_context.user_id": "nova", **roles("service")}))
+        return {"token": {name: value for name, value in body.items() if name != "OS-DELEGATION"}}
+
+    def build(**options):
+        return protect(
+            filter_module.filter_factory, www_authenticate_uri=BASE, delegation_public_endpoint=BASE, **options
+        )
+
+    account = SimpleNamespace(get_token=lambda _session: "own", invalidations=[])
+    account.invalidate = lambda: account.invalidations.append(True)
+    monkeypatch.setattr(filter_module, "GuardedTransport", lambda *args, **kwargs: delegation)
+    monkeypatch.setattr(auth_token.AuthProtocol, "fetch_token", from_keystone)
+    monkeypatch.setattr(auth_token.AuthProtocol, "_create_auth_plugin", lambda _filter: account)
+    build.account = account
+    return build

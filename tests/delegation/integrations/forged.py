@@ -5,6 +5,7 @@ import functools
 import json
 import time
 
+import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from joserfc import jws
@@ -21,13 +22,6 @@ KEYS = {
 """Not random, because the joserfc of older hosts drops a coordinate's leading zero, which PyJWT refuses."""
 ON_BEHALF_OF = {"auth_method": "on_behalf_of", "actor_client_id": "heat", "root_jti": "root", "auth_time": 1}
 WORKLOAD = {"client_id": None, "act": {"sub_type": "workload", "sub": "project/csi"}}
-GRANT = {
-    "enabled": True,
-    "version": 1,
-    "grantor_user_id": "user",
-    "target": {"project_id": "project"},
-    "grantee": {"type": "client", "client_id": "heat"},
-}
 
 
 def forge(changes=(), domain="a", key=None, **header):
@@ -73,3 +67,7 @@ def forge(changes=(), domain="a", key=None, **header):
 
 def roles(*names):
     return {"openstack_context.roles": names, "openstack_context.scope_roles": [{"id": "r", "name": n} for n in names]}
+
+
+def claims_of(changes=()):
+    return jwt.decode(forge(changes), options={"verify_signature": False})

@@ -1,4 +1,4 @@
-"""The offline filter against tokens signed with the issuer's real key, but with claims it would never issue."""
+"""The filter against tokens signed with the issuer's real key, but with claims it would never issue."""
 
 import functools
 import threading
@@ -9,14 +9,12 @@ import pytest
 from joserfc.jwk import OctKey
 from joserfc.util import json_b64encode
 from keystonemiddleware.exceptions import ConfigurationError
-from moorage_auth.middleware.cache import Cache
 from oslo_config import cfg
-from tests.delegation.integrations.forged import BASE, GRANT, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
+from tests.delegation.integrations.forged import BASE, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
 from tests.delegation.integrations.wsgi import protect
 from tests.real.certificates import Authority
 from tests.real.process import poll
 
-from moorage_auth.exceptions import TokenRejected
 from moorage_auth.middleware import filter_factory
 
 pytestmark = pytest.mark.usefixtures("frozen")
@@ -43,6 +41,7 @@ def build(peer):
     user = {"id": "from-keystone", "name": "nova", "domain": {"id": "default", "name": "Default"}}
     expiry = (datetime.now(UTC) + timedelta(days=1)).isoformat()
     token = {"methods": ["password"], "user": user, "roles": [{"id": "s", "name": "service"}], "expires_at": expiry}
+    token["roles"].append({"id": "member", "name": "member"})
     peer.routes["/v3/auth/tokens"] = 200, {"token": token | {"catalog": SERVICES}}, ("X-Subject-Token", "fernet")
     return functools.partial(
         protect,
@@ -107,14 +106,14 @@ def test_revoked_token_does_not_block_the_users_other_tokens(build, peer):
     peer.routes[CATALOG] = 404, {"error": {"error": "not_found"}}
     assert call(forge()).status_code == 401
 
-    peer.routes[CATALOG] = 200, {"token": {"catalog": SERVICES}}
+    peer.routes[CATALOG] = 200, {"token": {"roles": [{"id": "member"}], "catalog": SERVICES}}
     assert call(forge({"jti": "other"})).status_code == 200
 
 
 @pytest.mark.parametrize("delay", [False, True])
 def test_outage_is_retryable_and_spares_keystone_tokens(build, peer, delay):
     call = build(delay_auth_decision=delay, delegation_endpoint=f"{peer.url}/down")
-    peer.routes[f"/down{JWKS}"] = 503, {}
+    peer.routes[f"/down{REVOCATIONS}"] = 503, {}
 
     assert call("fernet").json["X-User-Id"] == "from-keystone"
     assert not [path for path, _ in peer.requests if path.startswith("/down")]
@@ -148,6 +147,10 @@ def hang(peer):
     released.set()
 
 
+def timeouts(caplog):
+    return sum(record.levelname == "ERROR" and "read timeout=1" in record.getMessage() for record in caplog.records)
+
+
 def probes():
     return sum(thread.name == "delegation-probe" for thread in threading.enumerate())
 
@@ -161,7 +164,7 @@ def test_hung_service_is_waited_for_once(build, peer, frozen, hang, caplog):
         assert call(forge(domain=domain)).status_code == 503
         frozen.shift(60)
 
-    assert caplog.text.count("read timeout=1") == 1
+    assert timeouts(caplog) == 1
     assert not peer.received("/v4/oauth2/b/jwks")
     assert call("fernet").status_code == 200
 
@@ -178,7 +181,7 @@ def test_one_hung_request_does_not_block_the_others(build, frozen, hang, caplog)
     frozen.shift(60)
 
     assert [call(forge(domain=domain)).status_code for domain in "ab"] == [503, 200]
-    assert caplog.text.count("read timeout=1") == 1
+    assert timeouts(caplog) == 1
     repair()
 
 
@@ -203,11 +206,11 @@ def test_a_nodes_503_is_retried(build, peer, retry_after, status):
 
 def test_lasting_outage_is_retried_only_at_its_start(build, peer, frozen):
     call = build(http_request_max_retries=1)
-    peer.routes[JWKS] = None
+    peer.routes[REVOCATIONS] = None
 
     for attempts in (2, 3, 4):
         assert call(forge()).status_code == 503
-        assert len(peer.received(JWKS)) == attempts
+        assert len(peer.received(REVOCATIONS)) == attempts
         frozen.shift(2)
 
 
@@ -336,14 +339,12 @@ def test_identity_headers_from_the_caller_are_removed(build, peer, kind):
 
 @pytest.mark.case("T76")
 @pytest.mark.parametrize("failure", [(503, {}), (200, {}), (200, "not an object")])
-@pytest.mark.parametrize(("path", "max_age"), [(JWKS, 300), (REVOCATIONS, 60), (CATALOG, 60)])
-def test_never_uses_a_stale_document(build, peer, frozen, path, max_age, failure):
+@pytest.mark.parametrize(("path", "max_age"), [(JWKS, 4), (REVOCATIONS, 4), (CATALOG, 55)])
+def test_never_uses_a_stale_document_if_caching_is_off(build, peer, frozen, path, max_age, failure):
     call, token = build(), forge()
     assert call(token).status_code == 200
     healthy, peer.routes[path] = peer.routes[path], failure
-    frozen.shift(max_age - 1)
-    assert call(token).status_code == 200
-    frozen.shift(1)
+    frozen.shift(max_age)
     assert [call(token).status_code for _ in range(3)] == [503] * 3
     assert len(peer.received(path)) == 2
     peer.routes[path] = healthy
@@ -356,10 +357,10 @@ def test_follows_key_rotation_and_the_revocation_list(build, peer, frozen):
     assert [call(token).status_code for token in (old, new, new)] == [200, 401, 401]
     assert len(peer.received(JWKS)) == 1
     peer.routes[JWKS] = 200, {"keys": [KEYS["next"].as_dict(private=False)]}
-    frozen.shift(30)
+    frozen.shift(4)
     assert [call(token).status_code for token in (new, old)] == [200, 401]
     peer.routes[REVOCATIONS] = 200, {"revoked_jtis": ["token-id"]}
-    frozen.shift(30)
+    frozen.shift(4)
     assert call(new).status_code == 401
 
 
@@ -372,62 +373,6 @@ def test_a_service_token_alone_does_not_extend_validity(build, peer, frozen, off
     assert build()(token, {"X-Service-Token": "fernet"}).status_code == status
 
 
-@pytest.mark.case("T70")
-@pytest.mark.parametrize(
-    "change",
-    [
-        {"enabled": False},
-        {"version": 2},
-        {"grantor_user_id": "other"},
-        {"target": {"project_id": "other"}},
-        {"grantee": {"type": "client", "client_id": "other"}},
-    ],
-)
-def test_the_resolver_compares_token_and_grant(build, peer, frozen, change):
-    call = build(delegation_resolve_grants=True, delegation_certfile=peer.cert, delegation_keyfile=peer.key)
-    peer.routes["/v4/service-grants/g"] = 200, {"service_grant": GRANT}
-    assert call(forge()).status_code == 200
-    peer.routes["/v4/service-grants/g"] = 200, {"service_grant": GRANT | change}
-    frozen.shift(10)
-    assert call(forge()).status_code == 401
-
-
-@pytest.mark.parametrize(
-    ("change", "status"),
-    [
-        ({}, 200),
-        ({"paused_reason": "workloads_off"}, 401),
-        ({"paused_reason": "issuer_not_accepted"}, 401),
-        ({"grantee": {"type": "workload", "name": "other"}}, 401),
-        ({"grantee": {"type": "user", "user_id": "project/csi"}}, 401),
-        ({"grantee": {"type": "robot", "name": "csi"}}, 401),
-    ],
-)
-def test_the_resolver_compares_a_workload_and_its_grant(build, peer, change, status):
-    call = build(delegation_resolve_grants=True, delegation_certfile=peer.cert, delegation_keyfile=peer.key)
-    grant = GRANT | {"grantee": {"type": "workload", "name": "csi"}} | change
-    peer.routes["/v4/service-grants/g"] = 200, {"service_grant": grant}
-
-    assert call(forge(WORKLOAD)).status_code == status
-
-
-def test_the_cache_is_bounded_and_failures_evict_nothing():
-    loads = []
-
-    def load(key):
-        if key.isdigit():
-            raise TokenRejected(key)
-        loads.append(key)
-        return key
-
-    cache = Cache(load, size=2)
-    for number, key in enumerate("abacab"):
-        cache.get(key, 60)
-        with pytest.raises(TokenRejected):
-            cache.get(str(number), 60)
-    assert loads == list("abcb")
-
-
 def test_reads_the_service_configuration_file(build, tmp_path):
     (tmp_path / "api.conf").write_text("[delegation_auth]\nservice_types = image\n")
     conf = cfg.ConfigOpts()
@@ -437,11 +382,17 @@ def test_reads_the_service_configuration_file(build, tmp_path):
 
 @pytest.mark.parametrize(
     ("name", "value"),
-    [("public_endpoint", "host"), ("clock_skew", 61), ("resolve_grants", True), ("certfile", "x"), ("typo", 1)],
+    [("public_endpoint", "host"), ("clock_skew", 61), ("certfile", "x"), ("typo", 1)],
 )
 def test_a_bad_option_stops_start_up(build, name, value):
     with pytest.raises(ConfigurationError, match=name):
         build(**{f"delegation_{name}": value})
+
+
+def test_paste_file_with_the_former_resolver_options_still_starts(build):
+    options = {"delegation_resolve_grants": "true", "delegation_resolve_tokens": "true"}
+
+    assert build(**options, delegation_resolver_cache_time="10")(forge()).status_code == 200
 
 
 @pytest.fixture

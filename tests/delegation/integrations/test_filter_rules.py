@@ -1,28 +1,24 @@
-"""The filter accepts a token only if each claim is well formed, the claims agree, and the enabled live checks pass.
+"""The filter accepts a token only if each claim is well formed, and the claims agree.
 
-Nothing here uses the network. test_filter.py covers the connections, the caches and Keystone's own tokens.
+Nothing here uses the network. test_filter.py covers the connections and Keystone's own tokens.
 """
 
-import copy
 import json
 import time
-from types import SimpleNamespace
 
 import jwt
 import pytest
 import webob
 from keystoneauth1.exceptions import ClientException
-from keystonemiddleware import auth_token
-from moorage_auth.middleware.resolver import Resolver
-from tests.delegation.integrations.forged import BASE, GRANT, KEYS, ON_BEHALF_OF, WORKLOAD, forge, roles
-from tests.delegation.integrations.wsgi import protect
+from tests.delegation.integrations.forged import BASE, KEYS, ON_BEHALF_OF, WORKLOAD, claims_of, forge, roles
+from tests.delegation.integrations.scripted_service import EXPIRED, LIVE_TOKEN
 
 from moorage_auth.exceptions import TokenRejected, Unavailable
-from moorage_auth.middleware import filter as filter_module
-from moorage_auth.middleware.claims import check_claims, v3_token
+from moorage_auth.middleware.changes import Changes
+from moorage_auth.middleware.claims import MAX_TOKEN_LIFETIME, check_claims, v3_token
 from moorage_auth.middleware.issuers import Issuers
-from moorage_auth.middleware.validator import MAX_TOKEN_LIFETIME, Validator, cached_peek
-from moorage_auth.transport import Transport
+from moorage_auth.middleware.live_checks import LiveChecks
+from moorage_auth.middleware.validator import Validator, ValidToken, cached_peek
 
 pytestmark = pytest.mark.usefixtures("frozen")
 
@@ -30,39 +26,10 @@ ACCEPTED = "accepted"
 USER = {"client_id": None, "act": {"sub_type": "user_id", "sub": "bob"}}
 CHAIN = {"delegation_context": ON_BEHALF_OF}
 NO_ACTOR = {"act": None, "client_id": None}
-EXPIRED = "/v3/auth/tokens?allow_expired=1"
-LIVE_TOKEN = {"token": {"roles": [{"id": "member"}], "catalog": [{"id": "s", "type": "image", "endpoints": []}]}}
 
 
-class Service:
-    """Stands in for the transport, with the responses of the delegation service by path."""
-
-    describe_token = Transport.describe_token
-
-    def __init__(self):
-        self.endpoint = BASE
-        self.requests = []
-        self.routes = {
-            "/v4/oauth2/a/jwks": (200, {"keys": [KEYS["a"].as_dict(private=False)]}),
-            "/v4/oauth2/a/jwks/revocation": (200, {"revoked_jtis": ["revoked"]}),
-            "/v4/service-grants/g": (200, {"service_grant": GRANT}),
-            "/v3/auth/tokens": (200, LIVE_TOKEN),
-            EXPIRED: (200, LIVE_TOKEN),
-        }
-
-    def request(self, method, path, headers=None):
-        assert method == "GET"
-        self.requests.append((path, headers))
-        return copy.deepcopy(self.routes.get(path, (404, {})))
-
-
-@pytest.fixture
-def delegation():
-    return Service()
-
-
-def claims_of(changes=()):
-    return jwt.decode(forge(changes), options={"verify_signature": False})
+def validator_for(delegation, endpoint=BASE, **options):
+    return Validator(Issuers(delegation, Changes(), outage_seconds=0), endpoint, **options)
 
 
 def verdict(check, *args, **kwargs):
@@ -219,29 +186,29 @@ TOKENS = {
 
 @pytest.mark.parametrize(("token", "options", "expected"), TOKENS.values(), ids=TOKENS)
 def test_offline_validation(delegation, token, options, expected):
-    assert verdict(Validator(Issuers(delegation), BASE, **options).validate, token()) == expected
+    assert verdict(validator_for(delegation, **options).validate, token()) == expected
 
 
 def test_malformed_domain_reaches_no_url(delegation):
     token = forge({"iss": f"{BASE}/v4/oauth2/b/../a"})
 
-    assert (verdict(Validator(Issuers(delegation), BASE).validate, token), delegation.requests) == ("iss", [])
+    assert (verdict(validator_for(delegation).validate, token), delegation.requests) == ("iss", [])
 
 
 def test_long_expired_token_is_left_to_the_live_check_if_a_service_forwards_it(delegation):
     token = from_now(iat=-7200, nbf=-7200, exp=-6300)()
 
-    assert verdict(Validator(Issuers(delegation), BASE).validate, token, allow_expired=True) == ACCEPTED
+    assert verdict(validator_for(delegation).validate, token, allow_expired=True) == ACCEPTED
 
 
 def test_refused_audience_is_logged_with_the_tokens_id_and_actor(delegation):
     with pytest.raises(TokenRejected, match=r"token-id.*spiffe://cloud/heat.*openstack-apis:a:image"):
-        Validator(Issuers(delegation), BASE).validate(forge({"aud": ["openstack-apis:a:image"]}))
+        validator_for(delegation).validate(forge({"aud": ["openstack-apis:a:image"]}))
 
 
 @pytest.mark.parametrize("endpoint", [BASE, f"{BASE}/"])
 def test_other_issuers_tokens_are_left_to_keystone(delegation, endpoint):
-    validator = Validator(Issuers(delegation), endpoint)
+    validator = validator_for(delegation, endpoint)
     others = ["fernet", "a.b.c", forge({"iss": f"{BASE}.other.test/v4/oauth2/a"}), forge({"iss": 7})]
 
     assert validator.recognizes(forge())
@@ -249,63 +216,13 @@ def test_other_issuers_tokens_are_left_to_keystone(delegation, endpoint):
 
 
 def test_only_small_jwts_are_cached(delegation):
-    validator = Validator(Issuers(delegation), BASE)
+    validator = validator_for(delegation)
     cached_peek.cache_clear()
 
     for token in ("fernet", "opaque", "." * 4096, "." * 4097):
         validator.recognizes(token)
 
     assert cached_peek.cache_info().currsize == 1
-
-
-def granted(**changes):
-    return 200, {"service_grant": GRANT | changes}
-
-
-TO_BOB = granted(grantee={"type": "user", "user_id": "bob"})
-TO_WORKLOAD = granted(grantee={"type": "workload", "name": "csi"})
-GRANTS = {
-    "the token's own": ({}, granted(), ACCEPTED),
-    "a user's": (USER, TO_BOB, ACCEPTED),
-    "a workload's": (WORKLOAD, TO_WORKLOAD, ACCEPTED),
-    "none, for an exchange": (CHAIN, (500, {}), ACCEPTED),
-    "a disabled one": ({}, granted(enabled=False), "grant_id"),
-    "a paused one": ({}, granted(paused_reason="role_lost"), "grant_id"),
-    "a deleted one": ({}, (410, {}), "grant_id"),
-    "an unknown one": ({}, (404, {}), "grant_id"),
-    "a changed one": ({}, granted(version=2), "grant_version"),
-    "any version, if the token has none": ({"grant_version": None}, granted(version=2), ACCEPTED),
-    "another user's": ({}, granted(grantor_user_id="other"), "sub"),
-    "another project's": ({}, granted(target={"project_id": "other"}), "project_id"),
-    "one to another client": ({}, granted(grantee={"type": "client", "client_id": "other"}), "act"),
-    "one to another user": (USER | {"act.sub": "other"}, TO_BOB, "act"),
-    "one to another workload": (WORKLOAD | {"act.sub": "project/other"}, TO_WORKLOAD, "act"),
-    "one to a user with the client's name": ({"act.client_id": "bob"}, TO_BOB, "act"),
-    "one to an unknown kind of grantee": ({}, granted(grantee={"type": "robot"}), "act"),
-    "an error that has a grant": ({}, (500, granted()[1]), "unavailable"),
-    "a proxy's page": ({}, (200, {}), "unavailable"),
-}
-
-
-@pytest.mark.parametrize(("changes", "response", "expected"), GRANTS.values(), ids=GRANTS)
-def test_resolved_grant_is(delegation, changes, response, expected):
-    delegation.routes["/v4/service-grants/g"] = response
-
-    assert verdict(Resolver(delegation, 10).check_grant, claims_of(changes)) == expected
-
-
-def test_live_check_only_narrows_the_roles(delegation):
-    delegation.routes["/v3/auth/tokens"] = (
-        200,
-        {"token": {"roles": [{"id": "reader"}, {"id": "admin"}], "catalog": [{}]}},
-    )
-    resolver = Resolver(delegation, 10)
-    offline = {"user": "kept", "roles": [{"id": "member"}, {"id": "reader"}]}
-
-    resolver.refresh("token", offline)["catalog"][0]["edited"] = "by one request"
-
-    assert resolver.refresh("token", offline) == {"user": "kept", "roles": [{"id": "reader"}], "catalog": [{}]}
-    assert verdict(resolver.refresh, "token", {"roles": [{"id": "member"}]}) == "roles"
 
 
 @pytest.mark.parametrize(
@@ -329,34 +246,11 @@ def test_live_check_only_narrows_the_roles(delegation):
 )
 def test_only_the_delegation_service_extends_an_expired_token(delegation, audience, prefix, response, expected):
     delegation.routes[prefix + EXPIRED] = response
-    claims = claims_of({"aud": audience})
+    token = ValidToken("token", claims_of({"aud": audience}), issued_at=0)
+    checks = LiveChecks(delegation, Changes(), outage_seconds=0, with_catalog=True)
 
-    assert verdict(Resolver(delegation, 10).check_expired, "token", claims, v3_token(claims), "own") == expected
+    assert verdict(checks.describe_expired, token, "own") == expected
     assert delegation.requests == [(prefix + EXPIRED, {"X-Auth-Token": "own", "X-Subject-Token": "token"})]
-
-
-@pytest.fixture
-def api(delegation, monkeypatch):
-    """Build a protected API. Keystone accepts only the token `fernet`, which has the service role."""
-
-    def from_keystone(_filter, token, allow_expired):
-        if token != "fernet":
-            raise auth_token.InvalidToken
-        body = v3_token(claims_of({"openstack_context.user_id": "nova", **roles("service")}))
-        return {"token": {name: value for name, value in body.items() if name != "OS-DELEGATION"}}
-
-    def build(**options):
-        return protect(
-            filter_module.filter_factory, www_authenticate_uri=BASE, delegation_public_endpoint=BASE, **options
-        )
-
-    account = SimpleNamespace(get_token=lambda _session: "own", invalidations=[])
-    account.invalidate = lambda: account.invalidations.append(True)
-    monkeypatch.setattr(filter_module, "GuardedTransport", lambda *args, **kwargs: delegation)
-    monkeypatch.setattr(auth_token.AuthProtocol, "fetch_token", from_keystone)
-    monkeypatch.setattr(auth_token.AuthProtocol, "_create_auth_plugin", lambda _filter: account)
-    build.account = account
-    return build
 
 
 ACTOR_HEADERS = ("X-Actor-Id", "X-Actor-Client-Id", "X-Grant-Id")
@@ -399,7 +293,7 @@ def test_token_info_has_no_catalog_if_that_is_turned_off(api):
     def application(environ, start_response):
         return webob.Response(json=environ["keystone.token_info"])(environ, start_response)
 
-    call = api(application=application, delegation_resolve_tokens=True, include_service_catalog=False)
+    call = api(application=application, include_service_catalog=False)
 
     assert "catalog" not in call(forge()).json["token"]
 
@@ -415,28 +309,24 @@ def test_bearer_header_counts_only_for_a_delegated_token_that_comes_alone(api):
     assert user(Authorization=f"Basic {forge()}") is user(Authorization="Bearer fernet") is None
 
 
-@pytest.mark.parametrize(
-    ("options", "path", "response"),
-    [
-        ({"delegation_resolve_grants": True}, "/v4/service-grants/g", granted(enabled=False)),
-        ({"delegation_resolve_tokens": True}, "/v3/auth/tokens", (404, {})),
-    ],
-)
-def test_live_checks_run_only_if_they_are_turned_on(api, delegation, options, path, response, peer):
-    delegation.routes[path] = response
-    offline = {"include_service_catalog": False, "delegation_endpoint": BASE}
-    offline |= {"delegation_certfile": peer.cert, "delegation_keyfile": peer.key}
-
-    assert [api(**offline, **more)(forge()).status_code for more in ({}, options)] == [200, 401]
-
-
-@pytest.mark.parametrize("resolves", [True, False])
 @pytest.mark.parametrize("is_included", [True, False])
-def test_catalog_is_included_unless_turned_off(api, delegation, resolves, is_included):
-    seen = api(delegation_resolve_tokens=resolves, include_service_catalog=is_included)(forge()).json
+def test_catalog_is_included_unless_turned_off(api, delegation, is_included):
+    seen = api(include_service_catalog=is_included)(forge()).json
 
     assert ("image" in seen.get("X-Service-Catalog", "")) is is_included
-    assert [path for path, _ in delegation.requests].count("/v3/auth/tokens") == (resolves or is_included)
+    assert delegation.checks == is_included
+
+
+def test_request_cannot_edit_the_catalog_of_later_ones(api):
+    def application(environ, start_response):
+        catalog = environ["keystone.token_info"]["token"]["catalog"]
+        response = webob.Response(json=catalog)
+        catalog[0]["type"] = "edited"
+        return response(environ, start_response)
+
+    call = api(application=application)
+
+    assert [call(forge()).json for _ in range(2)] == [LIVE_TOKEN["token"]["catalog"]] * 2
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from keystoneauth1.identity.v3 import Token
 from keystoneauth1.session import Session
 from keystoneclient.v3 import Client
 from keystonemiddleware import auth_token, external_oauth2_token
-from tests.delegation.harness import HEAT, spiffe_id
+from tests.delegation.harness import HEAT
 from tests.delegation.integrations.wsgi import protect
 from tests.real.glance import ROOT
 from tests.real.keystone import PASSWORD
@@ -22,7 +22,7 @@ from moorage_auth.exceptions import OperationExpired
 from moorage_auth.plugins import OnBehalfOf, ServiceGrant, exchange_or_forward
 
 pytestmark = pytest.mark.e2e
-ROUTES = ("offline", "resolve_grants", "resolve_tokens", "facade", "introspection")
+ROUTES = ("filter", "facade", "introspection")
 
 
 def documented_introspection_options():
@@ -34,26 +34,24 @@ def documented_introspection_options():
 
 @pytest.fixture
 async def service(start):
-    return await start(delegation={"resolver_spiffe_ids": spiffe_id("glance"), "human_grantees": True})
+    return await start(delegation={"human_grantees": True})
 
 
 @pytest.fixture
-async def routes(service, cloud):
-    """An image service behind each route, with caching of validation results turned off."""
+async def routes(service, cloud, filter_clock):
+    """An image service behind each route, with `auth_token`'s own cache turned off."""
     await service.register("glance", service_types=["image"])
     dev = service.directory / "dev"
     tls = {"cafile": f"{dev}/ca.pem", "certfile": f"{dev}/glance.pem", "keyfile": f"{dev}/glance.key"}
     account = {"auth_type": "password", "user_id": cloud.account.id, "password": PASSWORD}
     account |= {"project_id": cloud.account.project_id, "www_authenticate_uri": cloud.url}
-    own = {"public_endpoint": service.public, "endpoint": service.internal, "resolver_cache_time": 0, **tls}
-    offline = account | {"auth_url": cloud.url, "interface": "public", "service_type": "image"}
-    offline |= {f"delegation_{name}": value for name, value in own.items()}
+    own = {"public_endpoint": service.public, "endpoint": service.internal, **tls}
+    filtered = account | {"auth_url": cloud.url, "interface": "public", "service_type": "image"}
+    filtered |= {f"delegation_{name}": value for name, value in own.items()}
     introspection = documented_introspection_options() | tls | {"client_id": service.client_ids["glance"]}
     introspection |= {"introspect_endpoint": f"{service.internal}/v4/oauth2/default/introspect", "token_cache_time": -1}
     return {
-        "offline": protect(middleware.filter_factory, **offline),
-        "resolve_grants": protect(middleware.filter_factory, **offline, delegation_resolve_grants=True),
-        "resolve_tokens": protect(middleware.filter_factory, **offline, delegation_resolve_tokens=True),
+        "filter": protect(middleware.filter_factory, **filtered),
         "facade": protect(auth_token.filter_factory, **account, auth_url=f"{service.public}/services/image/v3"),
         "introspection": protect(external_oauth2_token.filter_factory, **introspection),
     }
@@ -72,7 +70,7 @@ async def accepting(routes, token):
     return {name: response.json for name, response in responses.items() if response.status_code == 200}
 
 
-async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, routes, cloud):
+async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, routes, cloud, filter_clock):
     user = cloud.user("member", "operator", domain_id=cloud.create("domain"))
     grant = await service.grant(user)
     token = await to_thread(connect(service, ServiceGrant, user.domain_id, grant_id=grant["id"]).get_token)
@@ -82,18 +80,17 @@ async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, ro
     expected |= {"X-Project-Id": user.project_id, "X-Roles": f"member,operator,reader,{labels}"}
     for name in ROUTES:
         assert expected.items() <= seen[name].items()
-    assert seen["offline"]["X-Actor-Id"] == HEAT
-    for name in ("offline", "resolve_grants", "resolve_tokens"):
-        assert f"{service.public}/v3" in seen[name]["X-Service-Catalog"]
+    assert seen["filter"]["X-Actor-Id"] == HEAT
+    assert f"{service.public}/v3" in seen["filter"]["X-Service-Catalog"]
 
     user.unassign("operator")
+    filter_clock.advance(60)
     seen = await accepting(routes, token)
-    assert {seen[name]["X-Roles"] for name in ("resolve_tokens", "facade", "introspection")} == {
-        f"member,reader,{labels}"
-    }
+    assert {seen[name]["X-Roles"] for name in ROUTES} == {f"member,reader,{labels}"}
 
     assert (await service.delete(grant, svid=HEAT)).status == 204
-    assert set(await accepting(routes, token)) == {"offline"}
+    filter_clock.advance(5)
+    assert await accepting(routes, token) == {}
 
 
 @pytest.mark.case("T66")
@@ -104,7 +101,7 @@ async def test_every_route_checks_the_audience(service, routes, alice):
         assert tuple(await accepting(routes, token)) == expected
 
 
-async def test_a_renewed_token_works_until_its_root_is_revoked(service, routes, cloud, alice):
+async def test_a_renewed_token_works_until_its_root_is_revoked(service, routes, cloud, alice, filter_clock):
     root = alice.login(alice.scope)
     assert set(await accepting(routes, root)) == set(ROUTES) - {"introspection"}
     session = connect(service, OnBehalfOf, token=root)
@@ -114,7 +111,8 @@ async def test_a_renewed_token_works_until_its_root_is_revoked(service, routes, 
     assert renewed != first
     assert tuple(await accepting(routes, renewed)) == ROUTES
     cloud.revoke(root)
-    assert set(await accepting(routes, renewed)) == {"offline", "resolve_grants"}
+    filter_clock.advance(60)
+    assert await accepting(routes, renewed) == {}
 
 
 async def test_every_route_accepts_a_human_grantee(service, routes, cloud, alice):
@@ -132,7 +130,7 @@ async def test_token_is_exchanged_where_allowed_and_otherwise_forwarded(service,
     for token in (alice.token, (await service.exchange(alice.token)).token):
         exchanged = (await session_for(token)).get_token()
         assert exchanged != token
-        assert (await to_thread(routes["offline"], exchanged)).json["X-Actor-Id"] == HEAT
+        assert (await to_thread(routes["filter"], exchanged)).json["X-Actor-Id"] == HEAT
 
     from_trust = cloud.bob.login({"OS-TRUST:trust": {"id": alice.trust(cloud.bob)}})
     from_grant = (await service.redeem(await service.grant(alice))).token
@@ -156,7 +154,7 @@ async def test_the_plugin_redeems_by_jwt_svid_on_the_public_listener(service, al
     assert await to_thread(Session(plugin).get_user_id) == alice.id
 
 
-@pytest.mark.parametrize("route", ["offline", "facade"])
+@pytest.mark.parametrize("route", ["filter", "facade"])
 async def test_a_service_token_extends_an_expired_token_until_its_grant_ends(service, routes, cloud, advance, route):
     async def status(service_token=None):
         headers = {"X-Service-Token": service_token} if service_token else {}

@@ -27,7 +27,7 @@ async def service(start):
 def filter_options(service, cloud):
     account = {"auth_type": "password", "user_id": cloud.account.id, "password": PASSWORD, "interface": "public"}
     account |= {"project_id": cloud.account.project_id, "auth_url": cloud.url, "www_authenticate_uri": cloud.url}
-    return account | {"delegation_public_endpoint": service.public, "delegation_resolver_cache_time": 0}
+    return account | {"delegation_public_endpoint": service.public}
 
 
 @pytest.fixture
@@ -45,11 +45,10 @@ def sdk_token(auth):
 
 
 @pytest.mark.filterwarnings("ignore::PendingDeprecationWarning:openstack")
-async def test_openstacksdk_logs_in_and_the_filter_accepts_its_token(service, alice, filter_options):
+async def test_openstacksdk_logs_in_and_the_filter_accepts_its_token(service, alice, filter_options, filter_clock):
     cluster = Issuer()
     created = await grant(service, alice, cluster.grantee())
-    offline = protect(filter_factory, **filter_options)
-    resolving = protect(filter_factory, **filter_options, delegation_resolve_tokens=True)
+    call = protect(filter_factory, **filter_options)
 
     auth = {
         "auth_url": f"{service.public}/v3",
@@ -60,11 +59,11 @@ async def test_openstacksdk_logs_in_and_the_filter_accepts_its_token(service, al
 
     expected = {"X-User-Id": alice.id, "X-Project-Id": alice.project_id, "X-Roles": "member,reader,actor:workload"}
     expected |= {"X-Actor-Id": f"{alice.project_id}/csi", "X-Grant-Id": created["id"]}
-    for call in (offline, resolving):
-        assert expected.items() <= (await to_thread(call, token)).json.items()
+    assert expected.items() <= (await to_thread(call, token)).json.items()
 
     assert (await service.delete(created, token=alice.token)).status == 204
-    assert (await to_thread(resolving, token)).status_code == 401
+    filter_clock.advance(5)
+    assert (await to_thread(call, token)).status_code == 401
 
 
 @pytest.mark.acceptance

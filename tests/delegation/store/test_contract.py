@@ -42,6 +42,14 @@ async def test_scan_pages_in_both_directions_within_the_prefix(store):
     assert await scan(limit=0) == []
 
 
+async def test_scan_can_skip_entries_up_to_a_revision(store):
+    for key in ("a/3", "a/1", "a/2", "a/3", "b"):
+        await write(store, {key: b""})
+    [first] = await store.get("a/1")
+
+    assert [entry.key for entry in await store.scan("a/", limit=2, newer_than=first.revision)] == ["a/2", "a/3"]
+
+
 async def test_a_stale_revision_applies_nothing_even_after_recreation(store):
     await write(store, {"k": b"v"})
     [old] = await store.get("k")

@@ -1,14 +1,17 @@
 """Each cell of the tables in "When access ends", by a real request to Keystone, the delegation service or an API."""
 
+import math
 from asyncio import to_thread
 from contextlib import AsyncExitStack
 from importlib.resources import files
+from itertools import pairwise
 from types import SimpleNamespace
 
 import pytest
 import requests
 import yaml
 from keystonemiddleware import auth_token
+from tests.delegation.filter_clock import FilterClock
 from tests.delegation.harness import running_service, spiffe_id
 from tests.delegation.integrations.wsgi import protect
 from tests.e2e.access.tables import cells_of
@@ -23,13 +26,13 @@ from moorage_auth import middleware
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(2400)]
 
-WORKS_AFTERWARDS = {"Ends": False, "Expires": True, "Survives": True}
+DELAYS = {"Ends": 0, "5 seconds": 5, "1 minute": 60, "Expires": 900, "Survives": math.inf}
 BY_GROUP = "Remove the user from the group that has the role"
 
 
 def documented():
-    """Whether each credential still works, by change and credential."""
-    return {cell: WORKS_AFTERWARDS[text] for cell, text in cells_of("Change").items()}
+    """For how many seconds each credential can still work, by change and credential."""
+    return {cell: DELAYS[text] for cell, text in cells_of("Change").items()}
 
 
 class Site:
@@ -52,21 +55,16 @@ class Site:
         }
 
         stock = self.cloud.authtoken_options | {"service_type": "image", "include_service_catalog": False}
-        offline = stock | {"delegation_public_endpoint": service.public, "delegation_resolver_cache_time": 0}
-        self.offline = [protect(middleware.filter_factory, **offline)]
-        self.online = [
-            protect(middleware.filter_factory, **offline, delegation_resolve_tokens=True),
-            protect(auth_token.filter_factory, **stock | {"auth_url": f"{service.public}/services/image/v3"}),
-        ]
+        self.filter = protect(middleware.filter_factory, **stock, delegation_public_endpoint=service.public)
+        self.facade = protect(auth_token.filter_factory, **stock | {"auth_url": f"{service.public}/services/image/v3"})
 
     async def start_gateway(self, servers):
         url = f"{self.service.public}/services/object-store"
         gateway = await to_thread(servers.enter_context, object_gateway(self.folder / "ceph", url, self.cloud.account))
-        self.gateway = [lambda token: requests.get(gateway, params={"format": "json"}, headers={"X-Auth-Token": token})]
+        self.gateway = lambda token: requests.get(gateway, params={"format": "json"}, headers={"X-Auth-Token": token})
 
-    async def accepts(self, routes, token):
-        [status] = {(await to_thread(call, token)).status_code for call in routes}
-        return {200: True, 401: False}[status]
+    async def accepts(self, route, token):
+        return {200: True, 401: False}[(await to_thread(route, token)).status_code]
 
 
 class Holder:
@@ -117,6 +115,10 @@ class Holder:
                 cloud.call("DELETE", f"/users/{user.id}/application_credentials/{self.credential_id}")
             case "Delete the grant":
                 assert (await service.delete(self.grant, token=cloud.system_token)).status == 204
+            case "End the user's operations":
+                body = {"operation_revocation": {"client_id": self.client_id}}
+                response = await service.request("POST", "/v4/operation-revocations", json=body, token=user.token)
+                assert response.status == 204
             case "Disable the service":
                 service.client_ids[user.name] = self.client_id
                 assert (await service.update(user.name, enabled=False)).status == 200
@@ -132,10 +134,11 @@ class Holder:
             "Application credential": logs_in(cloud, "application_credential", credential),
             "Trust": logs_in(cloud, "password", password(cloud.bob), trust_scope(self.trust)),
             "EC2 key": ec2_works(cloud, self.ec2),
-            "Grant's token online": await site.accepts(site.online, self.granted),
-            "Grant's token offline": await site.accepts(site.offline, self.granted),
+            "Grant's token at the filter": await site.accepts(site.filter, self.granted),
+            "Grant's token at the facade": await site.accepts(site.facade, self.granted),
             "Grant's token at Ceph": await site.accepts(site.gateway, self.granted),
-            "Operation's token online": await site.accepts(site.online, self.exchanged),
+            "Operation's token at the filter": await site.accepts(site.filter, self.exchanged),
+            "Operation's token at the facade": await site.accepts(site.facade, self.exchanged),
             "New token from the grant": is_issued(await service.redeem(self.grant, svid=self.svid)),
             "Renewal of the operation": is_issued(await service.renew(self.exchanged, svid=self.svid)),
         }
@@ -163,13 +166,21 @@ async def end_all(holders):
         await holder.end()
 
 
-async def test_every_cell_holds(tmp_path):
+async def test_every_cell_holds(tmp_path, monkeypatch):
     rules = yaml.safe_load((files("moorage.delegation.policy") / "keystone-reader.yaml").read_text())
+    clock = FilterClock(monkeypatch)
     wrong = {}
 
     async def check(situation, holders):
-        found = await observed(holders)
-        wrong.update({(situation, *cell): found[cell] for cell, works in documented().items() if found[cell] != works})
+        """A cell that names a delay is a limit, so the credential may stop earlier."""
+        for earlier, elapsed in pairwise((0, 0, 5, 60)):
+            clock.advance(elapsed - earlier)
+            found = await observed(holders)
+
+            for cell, delay in documented().items():
+                is_decided = not elapsed < delay <= 60
+                if is_decided and found[cell] != (elapsed < delay):
+                    wrong[situation, elapsed, *cell] = found[cell]
 
     async with (
         deployed(tmp_path, 3, replicas=1, password=PASSWORD, policyOverrides={"rules": rules}) as keystone,

@@ -421,7 +421,7 @@ UNJUDGED = {
             {under("bootstrap", "adminUser adminPasswordSecretRef publicEndpoint")}""",
         "it needs Barbican; tests/cinder/test_lost_lines.py covers its hold": "keyManager.barbican.endpoint",
         "they need the delegation service, and without them Cinder accepts no delegated token": under(
-            "delegation", "publicEndpoint endpoint caBundleSecretRef resolveTokens"
+            "delegation", "publicEndpoint endpoint caBundleSecretRef"
         ),
         "without them, Cinder caches no images, moves no volumes and has more guards": """internalTenant.projectID
             internalTenant.userID volume.migrateTo disabledPatches""",

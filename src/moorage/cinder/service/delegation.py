@@ -25,7 +25,8 @@ def options(delegation: Delegation) -> dict[str, str]:
         "public_endpoint": delegation.public_endpoint,
         "endpoint": delegation.url,
         "service_types": "block-storage,volumev3,volumev2,volume,block-store",
-        "resolve_tokens": str(delegation.resolve_tokens).lower(),
+        # The user chooses the image. Without this line, a filter before 0.9 accepts a revoked token until it expires.
+        "resolve_tokens": "true",
     }
     if delegation.ca_bundle_secret_ref:
         found["cafile"] = PROFILE.config_dir + _CA_FILE

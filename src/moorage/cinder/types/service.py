@@ -278,10 +278,6 @@ class Delegation(Model):
         None, doc="URL under which the pods reach it; default: publicEndpoint.", max_length=512, pattern=_BASE_URL
     )
     ca_bundle_secret_ref: KeyRef | None = field(None, doc="Secret with `ca.crt`; default: the public CAs.")
-    resolve_tokens: bool = field(
-        False,
-        doc="Checks each token with the service every 10 seconds. Otherwise a revoked one can work until it expires.",
-    )
 
     @property
     def url(self) -> str:

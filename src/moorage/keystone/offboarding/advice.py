@@ -47,7 +47,7 @@ def remainders(before: Account, after: Account, has_delegation: bool) -> Iterato
 
     if has_delegation:
         until = "they expire (service_token_lifetime, 15 minutes by default)"
-        yield Remainder("delegated-tokens", "delegated tokens, at services that validate them offline", until)
+        yield Remainder("delegated-tokens", "delegated tokens in the cache of Ceph's object gateway", until)
     if after.source is Source.FEDERATED:
         yield Remainder("provider", "the account and session at the identity provider", "you remove them there")
     if after.source is Source.MISSING:

@@ -1,4 +1,4 @@
-"""A replacement for keystonemiddleware's `auth_token` that also validates delegated tokens offline."""
+"""A replacement for keystonemiddleware's `auth_token` that also validates delegated tokens."""
 
 from .filter import DelegationAuthProtocol, filter_factory
 

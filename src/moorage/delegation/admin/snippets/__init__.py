@@ -24,9 +24,6 @@ __all__ = ["SERVICE_TYPES", "Snippet", "Svid", "snippets"]
 _FACADE_NOTE: Final = """\
 # The facade validates every token, so the delegation service needs the same availability as Keystone.
 # While it is down, this API fails for all users. A revoked token works for up to token_cache_time seconds."""
-_REVOCATION_NOTE: Final = """\
-# A revoked delegated token can work until it expires: up to {} seconds ([delegation] service_token_lifetime).
-# The next option shortens that to 10 seconds, by checking each token in use with the delegation service that often."""
 _HEADING: Final = re.compile(r"^### (\S+): (.*)\n", re.MULTILINE)
 _PLAIN_VALUE: Final = re.compile(r"[\w@%+=:,./-]+")
 """Needs no quoting in a shell or in oslo.config."""
@@ -84,7 +81,6 @@ def snippets(
         "internal": config.oauth2.internal_endpoint or "",
         "cache_secret": secrets.token_hex(32),
         "facade_note": facade_note,
-        "revocation_note": _REVOCATION_NOTE.format(config.delegation.service_token_lifetime),
     }
 
     accept_tokens = _fill(f"{route}-{service}", values) or _fill(route, values)
