@@ -4,11 +4,12 @@ import shutil
 import sqlite3
 import uuid
 from contextlib import AsyncExitStack, closing
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 import aiohttp
+from tests.delegation.bounds import KEYSTONE_BOUND, SERVICE_BOUND
 from tests.delegation.harness import Service, configure, spiffe_id
-from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
+from tests.delegation.static_keystone import DOMAIN, STATIC_CLOUD, StaticKeystone, static_user
 from tests.delegation.workloads import harness as workloads
 
 from moorage.delegation.audit.checkpoint import CHECKPOINT_NAME, Checkpoint
@@ -30,13 +31,49 @@ from moorage.delegation.tokens.rotation import ConfirmBody, confirm_rotation
 from moorage.delegation.workloads.login import log_in
 from moorage.delegation.workloads.models import WorkloadId
 
+PUBLIC_ENDPOINT = "https://delegation.test"
 OPTIONS = {
-    "oauth2": {"token_rate_limit_burst_size": 10_000},
+    "oauth2": {"public_endpoint": PUBLIC_ENDPOINT, "token_rate_limit_burst_size": 10_000},
     "workloads": {**workloads.CEILING, "login_rate_limit_burst_size": 10_000},
 }
 """Rate limits do not replenish while a test has frozen the clock."""
-NO_GRACE = {"grace_period": 0}
-"""A lost role is then a revocation at once."""
+NO_GRACE = {"grace_period": 0, "disable_on_grantor_disable": "check_only"}
+"""The loss of all roles then disables a grant at once. A disabled user's grant is only paused."""
+
+
+@dataclass
+class Users:
+    """The IDs of the users who differ from those of a `StaticKeystone`."""
+
+    disabled: set = field(default_factory=set)
+    readers: set = field(default_factory=set)
+    in_own_domain: set = field(default_factory=set)
+    """The domain has the user's ID."""
+
+
+class SharedKeystone(StaticKeystone):
+    """One node's view of the users that all nodes share."""
+
+    def __init__(self, users):
+        super().__init__()
+        self.users = users
+
+    async def access(self, subject):
+        access = await super().access(subject)
+        domain = self._domain_of(subject.user_id)
+        is_enabled = subject.user_id not in self.users.disabled
+
+        user = access.user.model_copy(update={"enabled": is_enabled, "domain_id": domain.id})
+        roles = {"reader": "reader"} if subject.user_id in self.users.readers else access.roles
+        return replace(access, user=user, user_domain=domain, roles=roles)
+
+    async def validate(self, token):
+        validated = await super().validate(token)
+        user = validated.user.model_copy(update={"domain": self._domain_of(token)})
+        return validated.model_copy(update={"user": user})
+
+    def _domain_of(self, user_id):
+        return DOMAIN.model_copy(update={"id": user_id}) if user_id in self.users.in_own_domain else DOMAIN
 
 
 class Nodes:
@@ -54,6 +91,7 @@ class Nodes:
         self.running = {}
         self._stacks = {name: AsyncExitStack() for name in self.configs}
         self._client_ids = {}
+        self._users = Users()
 
     async def set_up(self):
         """Start `a` on a new store with the client `heat`."""
@@ -65,7 +103,7 @@ class Nodes:
         """Start or restart a node. Without its background tasks, it reads the store only when the test uses it."""
         await self.stop(name)
         enter = self._stacks[name].enter_async_context
-        ctx = replace(await enter(open_context(self.configs[name])), keystone=StaticKeystone())
+        ctx = replace(await enter(open_context(self.configs[name])), keystone=SharedKeystone(self._users))
         tasks = await enter(serve(ctx))
         for task in () if background else tasks:
             task.cancel()
@@ -154,6 +192,9 @@ class Access:
     """Tokens are requested in process, because OpenSSL checks certificates against the real clock."""
 
     client = "heat"
+    domain_id = DOMAIN.id
+    bound = SERVICE_BOUND
+    """The seconds after which APIs refuse the tokens of revoked access. None if those tokens stay valid."""
 
     def __init__(self):
         self.user = static_user(uuid.uuid4().hex)
@@ -175,10 +216,11 @@ class Access:
 
     async def issue(self, node):
         request = ExchangeRequest(self.user.token, is_renewal=False)
-        return await exchange(node.ctx, await self.authenticate(node), "default", request)
+        return await exchange(node.ctx, await self.authenticate(node), self.domain_id, request)
 
     async def authenticate(self, node):
-        return await authenticate_svid(node.ctx, parse_id(spiffe_id(self.client)), "tls_client_auth", "default", "")
+        svid = parse_id(spiffe_id(self.client))
+        return await authenticate_svid(node.ctx, svid, "tls_client_auth", self.domain_id, "")
 
 
 class DeletedGrant(Access):
@@ -220,6 +262,8 @@ class DisabledWorkloadGrant(DisabledGrant, DeletedWorkload):
 
 
 class DeletedCredential(DeletedGrant):
+    bound = None
+
     async def create(self, node):
         await super().create(node)
         self.claims = (await super().issue(node)).claims
@@ -264,6 +308,8 @@ class WithdrawnKey(Access):
     """The signing key of a domain of its own."""
 
     async def create(self, node):
+        self.domain_id = self.user.id
+        node.ctx.keystone.users.in_own_domain.add(self.user.id)
         await node.ctx.keys.ensure(self.user.id)
         self.kid = (await node.admin("POST", "rotate-signing-key", domain=self.user.id))["signing_key"]["kid"]
 
@@ -279,6 +325,50 @@ class WithdrawnKey(Access):
         await confirm_rotation(node.ctx, other, self.user.id, request)
 
 
+class KeystoneChange(Access):
+    """Access that ends and returns in Keystone. No rollback or restore of the store changes that."""
+
+    bound = KEYSTONE_BOUND
+
+
+class DisabledUser(KeystoneChange):
+    async def revoke(self, node):
+        node.ctx.keystone.users.disabled.add(self.user.id)
+
+    async def reinstate(self, node):
+        node.ctx.keystone.users.disabled.remove(self.user.id)
+
+
+class LostRole(KeystoneChange):
+    """The user stays a reader, so the token is narrowed."""
+
+    async def revoke(self, node):
+        node.ctx.keystone.users.readers.add(self.user.id)
+
+    async def reinstate(self, node):
+        node.ctx.keystone.users.readers.remove(self.user.id)
+
+
+class DisabledGrantor(DisabledUser, DeletedGrant):
+    pass
+
+
+class GrantorLostRole(LostRole, DeletedGrant):
+    pass
+
+
+class PausedGrant(DisabledGrantor):
+    """A redemption shows the service that the grantor is disabled."""
+
+    bound = SERVICE_BOUND
+
+    async def revoke(self, node):
+        await super().revoke(node)
+        assert not await self.works(node)
+        assert (await node.ctx.grants.get(self.grant["id"])).loss
+
+
+KEYSTONE_KINDS = [DisabledUser, LostRole, DisabledGrantor, GrantorLostRole, PausedGrant]
 KINDS = [
     DeletedGrant,
     DisabledGrant,

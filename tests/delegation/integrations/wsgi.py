@@ -3,6 +3,8 @@
 import webob
 from oslo_config import cfg
 
+from moorage_auth import middleware
+
 
 def echo(environ, start_response):
     return webob.Response(json=dict(webob.Request(environ).headers))(environ, start_response)
@@ -21,3 +23,15 @@ def protect(filter_factory, application=echo, **options):
         return webob.Request.blank(path, environ, headers=sent | dict(headers)).get_response(app)
 
     return call
+
+
+def default_filter(public_endpoint, endpoint):
+    """Like `protect`, for a filter that is given only addresses, and receives only delegated tokens."""
+    return protect(
+        middleware.filter_factory,
+        auth_type="none",
+        token_cache_time=300,
+        www_authenticate_uri=endpoint,
+        delegation_public_endpoint=public_endpoint,
+        delegation_endpoint=endpoint,
+    )

@@ -1,4 +1,4 @@
-"""An acknowledged revocation survives a store rollback, a wrong clock and a cloned node."""
+"""A revocation reaches every API in time, and survives a store rollback, a wrong clock and a cloned node."""
 
 import asyncio
 import shutil
@@ -7,9 +7,11 @@ from dataclasses import replace
 import pytest
 from click.testing import CliRunner
 from pycadf import cadftaxonomy
+from tests.delegation.bounds import KEYSTONE_BOUND, OUTAGE_BOUND, SERVICE_BOUND
 from tests.delegation.harness import running_service
-from tests.delegation.revocation_machine import run_machine
+from tests.delegation.revocation_machine import WORKERS, RevocationMachine, run_machine
 from tests.delegation.revocations import (
+    KEYSTONE_KINDS,
     KINDS,
     DeletedCredential,
     DeletedGrant,
@@ -59,6 +61,34 @@ async def is_ready(node):
 @pytest.mark.integration
 def test_random_histories_match_the_model():
     run_machine(examples=12, steps=15)
+
+
+@pytest.fixture
+def machine():
+    machine = RevocationMachine()
+    yield machine
+    machine.teardown()
+
+
+@pytest.mark.slow
+@pytest.mark.integration
+@pytest.mark.parametrize("is_cut_off", [False, True], ids=["reachable", "outage"])
+@pytest.mark.parametrize("bound", [SERVICE_BOUND, KEYSTONE_BOUND])
+def test_every_worker_refuses_every_kind_after_its_bound(machine, bound, is_cut_off):
+    """A few random histories do not reach every kind. The rules also judge each of these requests."""
+    kinds = [kind for kind in KINDS + KEYSTONE_KINDS if kind.bound == bound]
+    machine.set_up(cloned=False, kinds=kinds)
+    machine.call_api(0, "warm", is_cut_off=False)
+    for index in range(len(kinds)):
+        machine.revoke_or_reinstate("a", index)
+
+    machine.call_api(0, "warm", is_cut_off)
+    if is_cut_off:
+        machine.call_api(OUTAGE_BOUND + 0.1, "warm", is_cut_off=True)
+    machine.call_api(bound + 0.1, "warm", is_cut_off=False)
+
+    for name in WORKERS:
+        assert {type(token.access) for token in machine.refusals_of(name)} == set(kinds)
 
 
 @pytest.mark.parametrize("restart", [False, True])
