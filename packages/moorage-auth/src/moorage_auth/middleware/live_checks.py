@@ -91,6 +91,9 @@ class LiveChecks:
             return None
 
         issue = _Check(token.issued_at, UNCHANGED, _ids(token.claims["openstack_context"]["scope_roles"]))
+        if online and online.read_at < issue.read_at and online.role_ids < issue.role_ids:
+            online = None  # the user has regained a role since
+
         needed = self._changes.last_version(token.claims)
         current = [check for check in (online, issue) if check and check.version >= needed]
         return max(current, key=lambda check: check.read_at, default=None)
