@@ -153,6 +153,8 @@ class RevocationMachine(RuleBasedStateMachine):
             revoked.add(access)
             self.end_tokens(access, "access", access.bound)
         elif access in revoked and isinstance(access, DisabledClient | KeystoneChange):
+            # A token's issue time is in whole seconds, so a check of the same second would narrow the next token too.
+            self.clock.advance(1)
             self.run(access.reinstate(service))
             revoked.remove(access)
             self.reinstate_tokens(access)
