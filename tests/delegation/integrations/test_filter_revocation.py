@@ -127,6 +127,17 @@ def test_resumed_grant_works_again(status, delegation, frozen):
     assert status(token) == 200
 
 
+def test_new_token_has_a_role_that_returned_after_the_last_check(start_worker, delegation, frozen):
+    call = start_worker()
+    delegation.list_change("grant/g")
+    delegation.answer_checks((200, live_token("reader")))
+    assert call(forge(TWO_ROLES)).json["X-Roles"] == "reader"
+
+    delegation.answer_checks((200, live_token("member", "reader")))
+    frozen.shift(2)
+    assert call(forge(TWO_ROLES)).json["X-Roles"] == "member,reader"
+
+
 def test_refused_token_is_not_checked_for_each_request(status, delegation):
     token = forge()
     delegation.list_change("grant/g")
