@@ -5,8 +5,8 @@ Each check yields a sentence for each event that is missing.
 
 from collections import Counter
 
-from tests.delegation.partitions.history import NODES, REVOCATIONS, UNAVAILABLE, Effect, Kind
-from tests.delegation.partitions.rules import calls_beside_a_healthy_node
+from tests.delegation.partitions.history import KEYSTONE_CHANGES, NODES, REVOCATIONS, UNAVAILABLE, Effect, Kind
+from tests.delegation.partitions.rules import calls_beside_a_healthy_node, is_during_outage, overdue_calls
 
 RETRANSMISSION_SECONDS = 1
 """The time after which TCP repeats the first packet of a connection. Several later losses add up to as much."""
@@ -26,6 +26,19 @@ def every_node_refused_every_kind_of_revoked_access(history):
     }
     for kind in REVOCATIONS:
         yield from (f"node {node} refused nothing after a {kind}" for node in NODES if (kind, node) not in refusals)
+
+
+def every_bound_was_tested(history):
+    """A token that has also lost its key, for example, would be refused even if its grant's deletion were missed."""
+    tested = {
+        revocation.kind
+        for revocation in history.revocations() + history.of(*KEYSTONE_CHANGES)
+        for call in overdue_calls(history, revocation)
+        if not any(history.may_be_revoked(other, by=call.end) for other in {*call.targets} - {*revocation.targets})
+    }
+    for kind in (*REVOCATIONS, *KEYSTONE_CHANGES):
+        if kind not in tested:
+            yield f"no worker got a token after the bound of a {kind}"
 
 
 def an_assertion_was_replayed(history):
@@ -54,6 +67,11 @@ def a_caller_met_a_cut_off_node(history):
         yield "no caller needed a second attempt while a node was healthy"
 
 
+def a_worker_met_an_outage(history):
+    if not any(is_during_outage(history, call) for call in history.of(Kind.FILTER)):
+        yield "no worker got a token while its node was failing"
+
+
 def every_node_listed_its_grants(history):
     yield from (f"node {node} listed no grant" for node in NODES if not history.stored_grants.get(node))
 
@@ -61,6 +79,7 @@ def every_node_listed_its_grants(history):
 REQUEST_EVIDENCE = (
     every_kind_of_request_succeeded,
     every_node_refused_every_kind_of_revoked_access,
+    every_bound_was_tested,
     an_assertion_was_replayed,
     an_idempotency_key_was_repeated,
 )
@@ -68,7 +87,13 @@ REQUEST_EVIDENCE = (
 
 CUT_OFF_EVIDENCE = (a_cut_off_node_was_offered_revoked_access, a_caller_met_a_cut_off_node)
 
-EVIDENCE = (*REQUEST_EVIDENCE, *CUT_OFF_EVIDENCE, every_fault_had_an_effect, every_node_listed_its_grants)
+EVIDENCE = (
+    *REQUEST_EVIDENCE,
+    *CUT_OFF_EVIDENCE,
+    every_fault_had_an_effect,
+    a_worker_met_an_outage,
+    every_node_listed_its_grants,
+)
 
 
 def has_had_effect(history, fault):

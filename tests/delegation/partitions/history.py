@@ -23,10 +23,16 @@ class Kind(StrEnum):
     PROBE = auto()
     CALL = auto()
     """All attempts of a caller that retries through a load balancer."""
+    FILTER = auto()
+    """A request to an API worker that has the filter."""
+    DISABLE_USER = auto()
+    REMOVE_ROLE = auto()
 
 
 USES = (Kind.REDEEM, Kind.ASSERT, Kind.VALIDATE)
 REVOCATIONS = (Kind.DELETE, Kind.DISABLE, Kind.WITHDRAW)
+KEYSTONE_CHANGES = (Kind.DISABLE_USER, Kind.REMOVE_ROLE)
+"""These requests go to Keystone, and no node hears of them."""
 
 
 class Effect(StrEnum):
@@ -53,6 +59,8 @@ class Request:
     token_id: str = ""
     """The ID of the token that the request obtained."""
     has_retried: bool = False
+    worker: str = ""
+    """The name of the API process. A restart changes it."""
     detail: str = ""
 
     @property
@@ -63,9 +71,16 @@ class Request:
     def is_refused(self):
         return 400 <= self.status < 500
 
+    @property
+    def _recipient(self):
+        if self.worker:
+            return f"worker {self.worker}"
+        if self.kind in KEYSTONE_CHANGES:
+            return "Keystone"
+        return "the load balancer" if self.node is None else f"node {self.node}"
+
     def __str__(self):
-        where = "the load balancer" if self.node is None else f"node {self.node}"
-        summary = f"{self.start:.2f}-{self.end:.2f} s: {self.kind} at {where} got {self.status}"
+        summary = f"{self.start:.2f}-{self.end:.2f} s: {self.kind} at {self._recipient} got {self.status}"
         return " ".join(filter(None, (summary, *self.targets, self.nonce, self.detail)))
 
 
@@ -82,9 +97,22 @@ class Fault:
 
 
 @dataclass
+class Outage:
+    """A worker's request to a node that got a server error, or no response."""
+
+    worker: str
+    start: float
+    end: float
+
+    def __str__(self):
+        return f"{self.start:.2f}-{self.end:.2f} s: OUTAGE for worker {self.worker}"
+
+
+@dataclass
 class History:
     requests: list[Request] = field(default_factory=list)
     faults: list[Fault] = field(default_factory=list)
+    outages: list[Outage] = field(default_factory=list)
     stored_grants: dict[int, dict[str, str]] = field(default_factory=dict)
     """Each node's list of grants at the end, as the idempotency key of each grant ID."""
     audited_tokens: set[str] = field(default_factory=set)
@@ -106,14 +134,15 @@ class History:
             if request.has_succeeded or (request.kind, request.status) == (Kind.DELETE, 404)
         ]
 
-    def uses_after(self, revocation):
+    def uses_after(self, revocation, kinds=USES, delay=0):
         [target] = revocation.targets
-        return [use for use in self.of(*USES) if target in use.targets and use.start > revocation.end]
+        return [use for use in self.of(*kinds) if target in use.targets and use.start > revocation.end + delay]
 
     def may_be_revoked(self, target, by=math.inf):
         """Whether a revocation was sent before that time. One that got 503 may have been applied."""
-        return any(target in request.targets and request.start < by for request in self.of(*REVOCATIONS))
+        attempts = self.of(*REVOCATIONS, *KEYSTONE_CHANGES)
+        return any(target in request.targets and request.start < by for request in attempts)
 
     def timeline(self):
-        events = sorted([*self.faults, *self.requests], key=lambda event: event.start)
+        events = sorted([*self.faults, *self.outages, *self.requests], key=lambda event: event.start)
         return "".join(f"{event}\n" for event in events)

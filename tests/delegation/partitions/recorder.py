@@ -1,5 +1,6 @@
 """Sends requests to a site's nodes, and records each in the history."""
 
+import asyncio
 import base64
 import json
 import time
@@ -29,6 +30,12 @@ class Recorder:
 
     def now(self):
         return time.monotonic() - self._started
+
+    async def change_keystone(self, kind, change, target):
+        """Call `change`, which raises unless Keystone has acknowledged it."""
+        start = self.now()
+        await asyncio.to_thread(change)
+        self.history.requests.append(Request(kind, None, start, self.now(), 200, (target,)))
 
     async def send(self, kind, node, request, targets=(), nonce=""):
         """Await `request(service)` for one node, and return the response."""

@@ -2,7 +2,8 @@
 
 from collections import Counter
 
-from tests.delegation.partitions.history import NO_RESPONSE, NODES, UNAVAILABLE, USES, Effect, Kind
+from tests.delegation.bounds import KEYSTONE_BOUND, NEW_KEY_BOUND, OUTAGE_BOUND, RETRY_BOUND, SERVICE_BOUND
+from tests.delegation.partitions.history import KEYSTONE_CHANGES, NO_RESPONSE, NODES, UNAVAILABLE, USES, Effect, Kind
 
 RECOVERY_SECONDS = 90
 HEALTHY_SECONDS = 2
@@ -16,10 +17,45 @@ def revoked_access_never_works(history):
                 yield f"{use}, after {revocation}"
 
 
+def service_revocation_takes_effect_within_its_bound(history):
+    for revocation in history.revocations():
+        calls = overdue_calls(history, revocation)
+        yield from (f"{call}, after {revocation}" for call in calls if call.has_succeeded)
+
+
+def keystone_change_takes_effect_within_its_bound(history):
+    for change in history.of(*KEYSTONE_CHANGES):
+        yield from (f"{call}, after {change}" for call in overdue_calls(history, change) if call.has_succeeded)
+
+
+def outage_fails_closed(history):
+    """The last check of a revoked token is no later than the revocation's bound."""
+    for revocation in history.revocations() + history.of(*KEYSTONE_CHANGES):
+        calls = history.uses_after(revocation, [Kind.FILTER], _bound_of(revocation) + OUTAGE_BOUND)
+        yield from (f"{call}, after {revocation}" for call in calls if call.has_succeeded)
+
+
+def refused_token_stays_refused(history):
+    """Each worker handles one request at a time, and a grant has one token."""
+    refusals = {}
+    for call in sorted(history.of(Kind.FILTER), key=lambda call: call.start):
+        if call.is_refused and not _may_lack_a_new_key(history, call):
+            refusals[call.worker, call.targets] = call
+        elif call.has_succeeded and (refusal := refusals.get((call.worker, call.targets))):
+            yield f"{call}, after {refusal}"
+
+
+def only_an_outage_causes_an_error(history):
+    for call in history.of(Kind.FILTER):
+        if call.status == UNAVAILABLE and not is_during_outage(history, call):
+            yield str(call)
+
+
 def only_revoked_access_is_refused(history):
     """Assertions are left out, because each is sent several times."""
-    for use in history.of(Kind.REDEEM, Kind.VALIDATE):
-        if use.is_refused and not any(history.may_be_revoked(target, by=use.end) for target in use.targets):
+    for use in history.of(Kind.REDEEM, Kind.VALIDATE, Kind.FILTER):
+        may_be_revoked = any(history.may_be_revoked(target, by=use.end) for target in use.targets)
+        if use.is_refused and not may_be_revoked and not _may_lack_a_new_key(history, use):
             yield str(use)
 
 
@@ -78,6 +114,11 @@ def retries_reach_a_healthy_node(history):
 
 RULES = (
     revoked_access_never_works,
+    service_revocation_takes_effect_within_its_bound,
+    keystone_change_takes_effect_within_its_bound,
+    outage_fails_closed,
+    refused_token_stays_refused,
+    only_an_outage_causes_an_error,
     only_revoked_access_is_refused,
     assertion_is_accepted_once,
     acknowledged_grant_stays,
@@ -93,6 +134,27 @@ RULES = (
 def violations(history, rules):
     """Return the sentences of each broken rule, by its name."""
     return {rule.__name__: found for rule in rules if (found := list(rule(history)))}
+
+
+def overdue_calls(history, revocation):
+    """Return the requests that a worker had to refuse, because the bound had passed and its node was answering."""
+    calls = history.uses_after(revocation, [Kind.FILTER], _bound_of(revocation))
+    return [call for call in calls if not is_during_outage(history, call)]
+
+
+def is_during_outage(history, call):
+    outages = (outage for outage in history.outages if outage.worker == call.worker)
+    return any(outage.start < call.end and call.start < outage.end + RETRY_BOUND for outage in outages)
+
+
+def _may_lack_a_new_key(history, use):
+    """An emergency rotation signs with a key that no worker has seen."""
+    rotations = history.of(Kind.WITHDRAW) if use.kind is Kind.FILTER else ()
+    return any(rotation.start < use.end and use.start <= rotation.end + NEW_KEY_BOUND for rotation in rotations)
+
+
+def _bound_of(revocation):
+    return KEYSTONE_BOUND if revocation.kind in KEYSTONE_CHANGES else SERVICE_BOUND
 
 
 def unrecovered_nodes(history, fault):

@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, suppress
 from functools import partial
 
@@ -12,15 +13,20 @@ from tests.delegation.partitions.faults import plan_of
 from tests.delegation.partitions.history import NODES, Effect, Fault
 from tests.delegation.partitions.recorder import Recorder
 from tests.delegation.partitions.rules import RECOVERY_SECONDS, unrecovered_nodes, violations
+from tests.delegation.partitions.workers import start_workers
 from tests.delegation.partitions.workload import Workload
 from tests.real.process import poll
 from tests.waiting import until
 
 RESPONSE_SECONDS = 60
 EVIDENCE_SECONDS = 90
+THREADS = 16
+"""Enough that a caller or worker never waits for another."""
 
 
 async def run_history(site, seed):
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(THREADS))
+
     async with AsyncExitStack() as stack:
         connector = aiohttp.TCPConnector(force_close=True)
         session = aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout(RESPONSE_SECONDS))
@@ -29,11 +35,12 @@ async def run_history(site, seed):
         workload = Workload(recorder, site.cloud, seed)
         await until(workload.prepare, seconds=EVIDENCE_SECONDS)
         callers = start_callers(recorder, site, workload.steady, stack)
+        workers = start_workers(recorder, site, workload, stack)
 
         is_over = asyncio.Event()
         async with asyncio.TaskGroup() as tasks:
             chance = random.Random(seed)
-            for action, pause in [*workload.actions(), *((caller.call, 2) for caller in callers)]:
+            for action, pause in [*workload.actions(), *workers, *((caller.call, 2) for caller in callers)]:
                 tasks.create_task(_repeat(action, partial(chance.uniform, 0, 2 * pause), is_over))
 
             await asyncio.to_thread(_disturb, site, recorder, plan_of(seed))

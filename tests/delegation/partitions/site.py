@@ -21,6 +21,7 @@ from tests.real.process import Command
 from moorage.delegation.audit.reader import details
 
 START_SECONDS = 180
+PUBLIC_ENDPOINT = "https://delegation.test"
 
 
 def start_on(host, name, argv, folder, stack):
@@ -97,7 +98,7 @@ class Node:
             keystone_url,
             keystone={"timeout": None},
             storage={"backend": "etcd", "endpoints": ",".join(endpoints)},
-            oauth2={"public_endpoint": "https://delegation.test"},
+            oauth2={"public_endpoint": PUBLIC_ENDPOINT},
         )
         self.public_port = self.config.interface_public.tcp_address.port
         self.internal_port = self.config.interface_internal.tcp_address.port

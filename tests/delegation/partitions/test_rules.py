@@ -3,18 +3,27 @@
 from dataclasses import replace
 
 import pytest
+from tests.delegation.bounds import KEYSTONE_BOUND, NEW_KEY_BOUND, OUTAGE_BOUND, RETRY_BOUND, SERVICE_BOUND
 from tests.delegation.partitions import evidence, rules
 from tests.delegation.partitions.evidence import EVIDENCE, has_had_effect
 from tests.delegation.partitions.faults import CLUSTER_CUTS, DEFAULT_SEEDS, NODE_CUTS, plan_of
-from tests.delegation.partitions.history import NO_RESPONSE, NODES, Effect, Fault, History, Kind, Request
+from tests.delegation.partitions.history import NO_RESPONSE, NODES, Effect, Fault, History, Kind, Outage, Request
 from tests.delegation.partitions.rules import RECOVERY_SECONDS, RULES, violations
 
 CUT, REPAIR = 10, 30
 REVOKED = {Kind.DELETE: "deleted", Kind.DISABLE: "client", Kind.WITHDRAW: "key"}
+LOST = {Kind.DISABLE_USER: "of a disabled user", Kind.REMOVE_ROLE: "without a role"}
+ACKNOWLEDGED = 11.5
+"""When all of these changes have ended."""
+BOUNDS = dict.fromkeys(REVOKED.values(), SERVICE_BOUND) | dict.fromkeys(LOST.values(), KEYSTONE_BOUND)
 
 
 def request(kind, start, status, *targets, node=1, seconds=0.5, **fields):
     return Request(kind, node, start, start + seconds, status, targets, **fields)
+
+
+def call(start, status, *targets, worker="other"):
+    return request(Kind.FILTER, start, status, *targets, node=None, worker=worker)
 
 
 @pytest.fixture
@@ -32,6 +41,8 @@ def history():
     ]
     during = [
         *(request(kind, 11, 200, target) for kind, target in REVOKED.items()),
+        *(request(kind, 11, 200, target, node=None) for kind, target in LOST.items()),
+        call(12, 200, "kept", worker="cut off"),
         request(Kind.REDEEM, 12, 503, "deleted", node=0),
         request(Kind.REDEEM, 12, 200, "kept"),
         request(Kind.CALL, 12, 200, node=None, has_retried=True),
@@ -39,10 +50,12 @@ def history():
     after = [
         *(request(kind, 31, 200, node=node) for kind in (Kind.PROBE, Kind.REDEEM) for node in NODES),
         *(request(Kind.VALIDATE, 32, 401, target, node=node) for target in REVOKED.values() for node in NODES),
+        *(call(80, 401, target, worker="busy") for target in BOUNDS),
     ]
     return History(
         requests=before + during + after,
         faults=[Fault("node 0 is cut off", Effect.ONE_NODE_FAILS, CUT, REPAIR)],
+        outages=[Outage("cut off", CUT, REPAIR)],
         stored_grants={node: {"kept": "first key"} for node in NODES},
         audited_tokens={"token"},
     )
@@ -74,6 +87,10 @@ def test_correct_history_passes(history):
         (request(Kind.CREATE, 40, 500), rules.every_request_is_answered),
         (request(Kind.PROBE, 40, NO_RESPONSE), rules.every_request_is_answered),
         (request(Kind.CALL, 12, 503, node=None), rules.retries_reach_a_healthy_node),
+        (call(40, 401, "kept"), rules.only_revoked_access_is_refused),
+        (call(8, 401, "without a role"), rules.only_revoked_access_is_refused),
+        (call(20, 503, "kept"), rules.only_an_outage_causes_an_error),
+        (call(20, 500, "kept", worker="cut off"), rules.every_request_is_answered),
     ],
     ids=lambda value: getattr(value, "__name__", None) or value.kind,
 )
@@ -81,6 +98,60 @@ def test_wrong_response_breaks_its_rule(history, added, rule):
     history.requests.append(added)
 
     assert broken(history) == [rule.__name__]
+
+
+@pytest.mark.parametrize("target", BOUNDS)
+def test_worker_may_accept_a_revoked_token_only_within_its_bound(history, target):
+    deadline = ACKNOWLEDGED + BOUNDS[target]
+    history.requests.append(call(deadline, 200, target))
+    assert broken(history) == []
+
+    history.requests.append(call(deadline + 0.1, 200, target))
+    subject = "keystone_change" if target in LOST.values() else "service_revocation"
+    assert broken(history) == [f"{subject}_takes_effect_within_its_bound"]
+
+
+@pytest.mark.parametrize("target", BOUNDS)
+def test_worker_in_an_outage_may_accept_a_revoked_token_only_for_the_cache_time(history, target):
+    deadline = ACKNOWLEDGED + BOUNDS[target] + OUTAGE_BOUND
+    history.outages.append(Outage("other", CUT, 2 * deadline))
+    history.requests += [call(deadline, 200, target), call(deadline + 1, 503, target)]
+    assert broken(history) == []
+
+    history.requests.append(call(deadline + 0.1, 200, target))
+    assert broken(history) == ["outage_fails_closed"]
+
+
+@pytest.mark.parametrize(("start", "end"), [(41, 50), (20, 40 - RETRY_BOUND)], ids=["later", "earlier"])
+def test_outage_at_another_time_is_no_excuse(history, start, end):
+    history.outages.append(Outage("other", start, end))
+    history.requests.append(call(40, 200, "deleted"))
+
+    assert broken(history) == ["service_revocation_takes_effect_within_its_bound"]
+
+
+def test_outage_does_not_bring_a_refused_token_back(history):
+    history.requests += [call(13.5, 401, "deleted", worker="cut off"), call(14, 200, "deleted")]
+    assert broken(history) == []
+
+    history.requests.append(call(14, 200, "deleted", worker="cut off"))
+    assert broken(history) == ["refused_token_stays_refused"]
+
+
+def test_worker_may_refuse_a_valid_token_only_just_after_an_emergency_rotation(history):
+    deadline = ACKNOWLEDGED + NEW_KEY_BOUND
+    history.requests += [call(deadline, 401, "kept"), call(deadline + 1, 200, "kept")]
+    assert broken(history) == []
+
+    history.requests.append(call(deadline + 0.1, 401, "kept", worker="busy"))
+    assert broken(history) == ["only_revoked_access_is_refused"]
+
+
+def test_token_that_is_revoked_twice_tests_no_bound(history):
+    remove(history, kind=Kind.FILTER, targets=("deleted",))
+    history.requests.append(call(80, 401, "deleted", "key"))
+
+    assert broken(history, EVIDENCE) == ["every_bound_was_tested"]
 
 
 @pytest.mark.parametrize("status", [200, 400])
@@ -155,6 +226,8 @@ def test_caller_may_fail_during_an_election(history):
         ({"status": 503}, evidence.every_fault_had_an_effect),
         ({"kind": Kind.DELETE}, evidence.a_cut_off_node_was_offered_revoked_access),
         ({"has_retried": True}, evidence.a_caller_met_a_cut_off_node),
+        ({"kind": Kind.FILTER, "targets": ("without a role",)}, evidence.every_bound_was_tested),
+        ({"worker": "cut off"}, evidence.a_worker_met_an_outage),
     ],
 )
 def test_missing_request_is_missing_evidence(history, removed, check):

@@ -13,6 +13,8 @@ from tests.real.delegation.cloud import SYSTEM
 
 RECENT = 4
 """The number of newest grants or assertions that are used again."""
+RECENT_FOR_WORKERS = 12
+"""Enough that workers still get a token when the bound of its revocation has passed."""
 
 
 @dataclass
@@ -28,6 +30,10 @@ class Access:
     def targets(self):
         return self.grant["id"], self.client_id
 
+    @property
+    def token_targets(self):
+        return *self.targets, key_id(self.token)
+
 
 class Workload:
     """Nothing revokes `steady` or `asserted`. They are in a domain of their own, whose signing key is not withdrawn."""
@@ -41,6 +47,7 @@ class Workload:
         self._to_delete = None
         self._to_disable = None
 
+        self._cloud = cloud
         self._user = cloud.user("member")
         self._steady_user = cloud.user("member", domain_id=cloud.create("domain"))
         second_admin = cloud.user()
@@ -49,6 +56,7 @@ class Workload:
 
         self.steady = None
         self._asserted = None
+        self._lost_in_keystone = []
 
     async def prepare(self):
         """Create the access that lasts for the whole history. Return False if the nodes were unavailable."""
@@ -58,7 +66,13 @@ class Workload:
 
         self.steady = await self._obtain_access(self._steady_user, client)
         self._asserted = await self._create_grant(self._steady_user, asserting_client)
-        return bool(self.steady and self._asserted and await self._obtain_access(self._user, client))
+        if not (self.steady and self._asserted and await self._obtain_access(self._user, client)):
+            return False
+
+        return await self._change_users(client)
+
+    def for_workers(self):
+        return [self.steady, *self._lost_in_keystone, *self._recent[-RECENT_FOR_WORKERS:]]
 
     def actions(self):
         """Return each action with its mean pause in seconds. They all repeat at the same time."""
@@ -144,6 +158,24 @@ class Workload:
         self._recorder.history.stored_grants[node] = stored
         return True
 
+    async def _change_users(self, client):
+        """Disable a user, and remove the role of another. Only workers get their tokens, so no node notices first."""
+        changes = {
+            Kind.DISABLE_USER: lambda user: self._cloud.update("user", user.id, enabled=False),
+            Kind.REMOVE_ROLE: lambda user: user.unassign("member"),
+        }
+        for kind, change in changes.items():
+            user = self._cloud.user("member", domain_id=self._steady_user.domain_id)
+            access = await self._obtain_access(user, client)
+            if access is None:
+                return False
+
+            self._recent.remove(access)
+            self._lost_in_keystone.append(access)
+            await self._recorder.change_keystone(kind, partial(change, user), access.grant["id"])
+
+        return True
+
     async def _revoke(self, kind, target, access, request):
         """Revoke at one node, and then try the access at all of them."""
         await self._send_to_any(kind, request, targets=(target,))
@@ -201,7 +233,7 @@ class Workload:
             headers = {"X-Subject-Token": access.token}
             return service.request("GET", "/v3/auth/tokens?nocatalog", token=access.token, headers=headers)
 
-        await self._send(Kind.VALIDATE, node, validate, targets=(*access.targets, key_id(access.token)))
+        await self._send(Kind.VALIDATE, node, validate, targets=access.token_targets)
 
     async def _assert(self, node, nonce, assertion):
         def redeem(service):
