@@ -36,5 +36,9 @@ def test_an_invalid_field_is_named(spec, path):
     assert refused(spec=spec) == [f"spec.{path}"]
 
 
+def test_a_display_name_may_have_a_no_break_space():
+    assert refused(spec={"displayName": "Block\u00a0Storage"}) == []
+
+
 def test_adoption_needs_a_client_id():
     assert refused(metadata={"annotations": {ADOPT: "true"}}) == [f"metadata.annotations[{ADOPT}]"]

@@ -67,7 +67,8 @@ async def list_grants(ctx: Context, request: web.Request) -> web.Response:
     include_workloads = request.headers.get("X-Include-Workloads", "").lower() == "true"
     grants, more = await search.list_grants(ctx, caller, query, include_workloads=include_workloads)
 
-    views = {view["id"]: view for view in await _views(ctx, request, grants)}
+    markers = [search.marker_of(grant, query) for grant in grants]
+    views = dict(zip(markers, await _views(ctx, request, grants), strict=True))
     is_complete = await search.is_complete(ctx, caller, query)
     return page_response(request, query, "service_grants", views, more, complete=is_complete)
 

@@ -44,7 +44,7 @@ def page_response(
     more: str | None,
     **members: bool,
 ) -> web.Response:
-    """Respond with items, given by ID in scan order. `more` is the marker from which the scan continues."""
+    """Respond with items, given by marker in scan order. `more` is the marker from which the scan continues."""
     url = request.app[LISTENER].endpoint + request.path
 
     def link(marker: str | None, *, reverse: bool) -> str | None:

@@ -8,6 +8,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.names import dns1123_subdomain
+from moorage.delegation.models import is_plain_text
 from moorage.delegation.spiffe.ids import parse_pattern
 from moorage.runtime.validation import validate_model, with_defaults
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
@@ -34,10 +35,14 @@ def _check_names(service: DelegatableService) -> Iterator[FieldError]:
     spec = service.spec
     for rule in dns1123_subdomain(spec.credentials_secret_ref.name):
         yield invalid("spec.credentialsSecretRef.name", spec.credentials_secret_ref.name, rule)
-    names = {f"spec.maxRoles[{index}]": role for index, role in enumerate(spec.max_roles or ())}
-    for path, name in {"spec.displayName": spec.display_name or "", **names}.items():
-        if not name.isprintable():
-            yield invalid(path, name, "must not contain control or invisible characters; remove them")
+
+    rule = "must not contain control or invisible characters; remove them"
+    if not is_plain_text(spec.display_name or ""):
+        yield invalid("spec.displayName", spec.display_name, rule)
+    for index, role in enumerate(spec.max_roles or ()):
+        if not role.isprintable():
+            yield invalid(f"spec.maxRoles[{index}]", role, rule)
+
     adopted = service.metadata.annotations.get(ADOPT)
     if adopted is not None and not _UUID.fullmatch(adopted):
         rule = "must be the ID of the client to adopt; see `moorage delegation client list`"

@@ -10,7 +10,17 @@ from pydantic.json_schema import SkipJsonSchema
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Named, UserOnProject
-from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference, ServiceType
+from moorage.delegation.models import (
+    Description,
+    Id,
+    Name,
+    PageQuery,
+    Record,
+    RequestBody,
+    RoleReference,
+    SearchText,
+    ServiceType,
+)
 from moorage.delegation.workloads.models import ExactValue, WorkloadGrantee, WorkloadId, WorkloadName, WorkloadRequest
 
 DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
@@ -252,10 +262,14 @@ class GrantQuery(PageQuery):
     workload: WorkloadName | None = None
     """The name of a workload."""
     domain_id: Id | None = None
-    grantor_name: Name | None = None
-    project_name: Name | None = None
-    grantee_name: Name | None = None
-    """The three names match in any case."""
+    grantor_name: SearchText | None = None
+    project_name: SearchText | None = None
+    grantee_name: SearchText | None = None
+    """The three names match in any case, and with any spacing between words."""
+    named_ids: Annotated[str, Field(max_length=4096)] | None = None
+    """Users, projects and services that match a filter by name whatever their stored name is, as after a rename.
+    Separate the IDs with commas. A workload is identified by its name."""
+    sort: Literal["id", "newest"] = "id"
     status: Status | None = None
     """`disabled` includes expired grants."""
     enabled: bool | None = None

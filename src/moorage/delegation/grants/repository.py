@@ -47,6 +47,9 @@ _WORKLOAD_FENCE: Final = "workload-fence/"
 _FENCE_SECONDS: Final = 86400
 """Far longer than TCP keeps trying to deliver a write."""
 _SPACES: Final = ("", _WORKLOAD_SPACE, _LIMITED_SPACE)
+_MAX_CACHED_MARKERS: Final = 200_000
+_READ_BATCH: Final = 500
+_LAST_SECOND: Final = 10**11 - 1
 
 
 class _WorkloadGrants(Record):
@@ -60,6 +63,11 @@ def new_grant_id(*, for_workload: bool, limited: bool = False) -> str:
     grantee_prefix = _WORKLOAD_ID_PREFIX if for_workload else ""
     limit_prefix = _LIMITED_ID_PREFIX if limited else ""
     return grantee_prefix + limit_prefix + uuid.uuid4().hex
+
+
+def age_marker(grant: Grant) -> str:
+    """A grant's position in a list that is sorted newest first. It stays valid after the grant is deleted."""
+    return f"{_LAST_SECOND - int(grant.created_at.timestamp()):011}.{grant.id}"
 
 
 def _space(grant_id: str) -> str:
@@ -131,6 +139,7 @@ class GrantRepository:
     def __init__(self, store: Store) -> None:
         self._store = store
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        self._age_markers: dict[str, str] = {}
 
     def project_lock(self, grant: Grant) -> asyncio.Lock:
         """Queue this node's writes to one project, which would otherwise keep conflicting on its counters."""
@@ -157,6 +166,28 @@ class GrantRepository:
             entries = await self._store.scan(prefix, after=after, limit=limit, reverse=reverse)
             found.update(entry.key.removeprefix(prefix) for entry in entries)
         return sorted(found, reverse=reverse)[:limit]
+
+    async def ids_by_age(self, prefixes: Sequence[str]) -> dict[str, str]:
+        """Return all IDs in several indexes, by their `age_marker`.
+
+        No index has that order. A marker never changes, so a node caches it and reads each grant only once.
+        """
+        ids: set[str] = set()
+        for prefix in (space + prefix for space in _SPACES for prefix in prefixes):
+            ids.update([entry.key.removeprefix(prefix) async for entry in iterate(self._store, prefix)])
+
+        if len(self._age_markers) > _MAX_CACHED_MARKERS:
+            self._age_markers = {}
+        markers = self._age_markers
+
+        unread = [id for id in ids if id not in markers]
+        for start in range(0, len(unread), _READ_BATCH):
+            markers |= {
+                grant.id: age_marker(grant) for grant in await self.get_many(unread[start : start + _READ_BATCH])
+            }
+            await asyncio.sleep(0)  # SQLite reads do not yield to the event loop
+
+        return {markers[id]: id for id in ids if id in markers}
 
     async def each(self, prefix: str) -> AsyncIterator[Grant]:
         for space in _SPACES:

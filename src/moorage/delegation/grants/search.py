@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import time
+from collections.abc import AsyncIterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.delegation.clients.models import Client
 from moorage.delegation.context import Context
 from moorage.delegation.errors import forbidden
 from moorage.delegation.identity.caller import AuthType, Caller
@@ -14,7 +16,7 @@ from moorage.delegation.workloads.rules import resolve_issuer
 
 from .models import Grant, GrantQuery, PausedReason, Status
 from .operations import grantee_clients, is_visible, paused_reasons
-from .repository import ALL_GRANTS, index
+from .repository import ALL_GRANTS, age_marker, index
 from .rules import check_record
 
 _MAX_EXAMINED: Final = 2000
@@ -33,22 +35,50 @@ async def list_grants(
     include_workloads = include_workloads or query.selects_workloads
 
     found: list[Grant] = []
-    marker = query.marker or ""
-    batch = max(query.limit + 1, 50)
-    for _ in range(0, _MAX_EXAMINED, batch):
-        ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
-        grants = [grant for grant in await ctx.grants.get_many(ids) if _has_parties(ctx, grant, query)]
+    size = max(query.limit + 1, 50)
+    batches = _batches_by_age if query.sort == "newest" else _batches_by_id
+    more = None
+    async for ids in batches(ctx, prefixes, query, size):
+        grants = [grant for grant in await ctx.grants.get_many(list(ids.values())) if _has_parties(ctx, grant, query)]
         for grant in await _filter_as_displayed(ctx, grants, query):
             if grant.workload and not include_workloads:
                 continue
             if filters.items() <= grant.attributes().items() and await is_visible(ctx, caller, grant):
                 if len(found) == query.limit:
-                    return found, found[-1].id
+                    return found, marker_of(found[-1], query)
                 found.append(grant)
-        if len(ids) < batch:
-            return found, None
+        more = list(ids)[-1] if len(ids) == size else None
+    return found, more
+
+
+def marker_of(grant: Grant, query: GrantQuery) -> str:
+    return age_marker(grant) if query.sort == "newest" else grant.id
+
+
+async def _batches_by_id(
+    ctx: Context, prefixes: list[str], query: GrantQuery, size: int
+) -> AsyncIterator[dict[str, str]]:
+    """Yield the IDs that one request examines, by their markers. A short batch ends the list."""
+    marker = query.marker or ""
+    for _ in range(0, _MAX_EXAMINED, size):
+        ids = await ctx.grants.ids(prefixes, after=marker, limit=size, reverse=query.page_reverse)
+        yield {id: id for id in ids}
+        if len(ids) < size:
+            return
         marker = ids[-1]
-    return found, marker
+
+
+async def _batches_by_age(
+    ctx: Context, prefixes: list[str], query: GrantQuery, size: int
+) -> AsyncIterator[dict[str, str]]:
+    """The same for the order `newest`."""
+    ids = await ctx.grants.ids_by_age(prefixes)
+    markers = sorted(ids, reverse=query.page_reverse)
+    if after := query.marker:
+        markers = [marker for marker in markers if (marker < after if query.page_reverse else marker > after)]
+
+    for start in range(0, min(len(markers) + 1, _MAX_EXAMINED), size):
+        yield {marker: ids[marker] for marker in markers[start : start + size]}
 
 
 async def is_complete(ctx: Context, caller: Caller, query: GrantQuery) -> bool:
@@ -91,17 +121,17 @@ def _has_parties(ctx: Context, grant: Grant, query: GrantQuery) -> bool:
 
 async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQuery) -> list[Grant]:
     """Apply the filters by name and status."""
-    grants = [grant for grant in grants if _matches(grant.grantor_name, query.grantor_name)]
-    grants = [grant for grant in grants if _matches(grant.project_name, query.project_name)]
+    named_ids = (query.named_ids or "").split(",")
+
+    def matches(requested: str | None, id: str | None, name: str | None) -> bool:
+        return requested is None or id in named_ids or _words(name or "") == _words(requested)
+
+    grants = [grant for grant in grants if matches(query.grantor_name, grant.grantor_user_id, grant.grantor_name)]
+    grants = [grant for grant in grants if matches(query.project_name, grant.target.project_id, grant.project_name)]
 
     if query.grantee_name:
-        clients = filter(None, (await grantee_clients(ctx, grants)).values())
-        ids = {client.client_id for client in clients if _matches(client.policy.display_name, query.grantee_name)}
-        grants = [
-            grant
-            for grant in grants
-            if grant.grantee_client_id in ids or (grant.workload and _matches(grant.workload.name, query.grantee_name))
-        ]
+        clients = await grantee_clients(ctx, grants)
+        grants = [grant for grant in grants if matches(query.grantee_name, *_grantee(grant, clients))]
 
     if query.status:
         paused = await paused_reasons(ctx, grants)
@@ -110,8 +140,17 @@ async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQu
     return grants
 
 
-def _matches(name: str | None, requested: str | None) -> bool:
-    return requested is None or (name or "").casefold() == requested.casefold()
+def _grantee(grant: Grant, clients: dict[str, Client | None]) -> tuple[str | None, str | None]:
+    """The ID and the name of a grant's grantee."""
+    if grant.workload:
+        return grant.workload.name, grant.workload.name
+
+    client = clients.get(grant.grantee_client_id or "")
+    return grant.grantee_client_id or grant.grantee_user_id, client.policy.display_name if client else None
+
+
+def _words(name: str) -> list[str]:
+    return name.casefold().split()
 
 
 def _status(grant: Grant, paused_reason: PausedReason | None) -> Status:
