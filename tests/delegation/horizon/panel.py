@@ -62,13 +62,15 @@ class Panel:
         return " ".join(await self.page.locator(f".alert-{level}").all_text_contents())
 
     async def filter(self, field, text):
-        """Return the IDs of the matching grants."""
+        """Return the IDs of the matching grants. A status is chosen, and any other value is typed."""
+        choice = f"Status = {text}" if field == "Status" else f"{field} ="
         search = self.page.locator(".table_search")
         await search.locator(".dropdown-toggle").click()
-        await search.locator(".dropdown-menu").get_by_text(f"{field} =", exact=True).click()
-        await expect(search.locator(".dropdown-title")).to_have_text(f"{field} =")
+        await search.locator(".dropdown-menu").get_by_text(choice, exact=True).click()
+        await expect(search.locator(".dropdown-title")).to_have_text(choice)
 
-        await search.locator("input[type=text]").fill(text)
+        if field != "Status":
+            await search.locator("input[type=text]").fill(text)
         await self.follow(self.page.get_by_role("button", name="Filter"))
         return set(await self.rows())
 

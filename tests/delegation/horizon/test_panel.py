@@ -19,6 +19,8 @@ from tests.real.chromium import chromium, profile
 from tests.real.horizon import LOCK
 from tests.real.keystone import PASSWORD
 
+from moorage.delegation.store.base import Transaction
+
 pytestmark = pytest.mark.e2e
 OLDEST = LOCK.with_name("horizon-oldest.txt")
 MARKUP = "<b>bold</b> &amp; {$ 6+7 $}"
@@ -60,6 +62,16 @@ async def log_in(cloud, api, lock, tmp_path):
                 return panel
 
             yield log_in
+
+
+async def backdate(service, grant, **ages):
+    """Set times of a grant to so many minutes ago, and return its ID."""
+    stored = await service.ctx.grants.get(grant["id"])
+    times = {name: datetime.now(UTC) - timedelta(minutes=age) for name, age in ages.items()}
+    transaction = Transaction()
+    await service.ctx.grants.replace(transaction, stored, stored.model_copy(update=times))
+    assert await service.ctx.store.commit(transaction)
+    return grant["id"]
 
 
 @on_releases(newest_marks=())
@@ -327,18 +339,18 @@ async def test_administrators_see_and_revoke_the_grants_in_their_scope(service, 
 
 
 @on_releases()
-async def test_every_page_takes_two_requests(service, cloud, api, log_in):
+async def test_pages_are_newest_first_and_take_two_requests(service, cloud, api, log_in):
     user = cloud.user("member")
-    created = [(await service.grant(user))["id"] for _ in range(2 * PAGE_SIZE + 1)]
+    created = [await backdate(service, await service.grant(user), created_at=age) for age in range(2 * PAGE_SIZE + 1)]
     panel = await log_in(user)
     pages = [list(await panel.rows())]
     for link in ("Next", "Next", "Prev"):
         await panel.follow(panel.page.get_by_role("link", name=link).first)
         pages.append(list(await panel.rows()))
 
-    assert sorted(pages[0] + pages[1] + pages[2]) == sorted(created)
+    assert pages[0] + pages[1] + pages[2] == created
     assert pages[3] == pages[1]
-    assert api.paths == ["/v4/service-grants", "/v4/delegatable-services"] * len(pages)
+    assert api.paths == ["/v4/delegatable-services", "/v4/service-grants"] * len(pages)
 
 
 @on_releases()
@@ -360,4 +372,178 @@ async def test_an_outage_gives_a_message(service, cloud, api, log_in):
         for path in ("", "create/", "end_operations/"):
             assert (await panel.page.goto(panel.url + PATH + path)).status == 200
             assert "unavailable" in await panel.messages("danger")
-            assert "could not be loaded" in await panel.page.locator("table").inner_text()
+            assert await panel.page.locator(".alert-danger").count() == 1
+
+        await panel.open()
+        assert "could not be loaded" in await panel.page.locator("table").inner_text()
+
+
+@on_releases()
+async def test_an_outage_gives_one_message_and_keeps_the_input(service, cloud, api, log_in):
+    user = cloud.user("member", "operator")
+    grant = await service.grant(user)
+    panel = await log_in(user)
+    errors = panel.page.locator(".alert-danger:visible")
+    day = f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%d}"
+
+    await panel.fill_form("Create Grant", "heat", "operator", description="kept", expires_on=day)
+    api.respond("/v4", 503, {})
+    await panel.submit_button.click()
+    await expect(errors).to_have_text([re.compile("unavailable")], timeout=15_000)
+
+    api.hooks.clear()
+    await panel.follow(panel.page.locator(".modal:visible input[type=submit]"))
+    [row] = [row for id, row in (await panel.rows()).items() if id != grant["id"]]
+    assert (row["Service"], row["Roles"], row["Expires"]) == ("heat", "operator", f"{day} 00:00 UTC")
+    assert row["Description and ID"].startswith("kept")
+    await expect(errors).to_have_count(0)
+
+    api.respond("/v4", 503, {})
+    for action in ("Create Grant", "End Operations"):
+        await panel.page.get_by_role("link", name=action).click()
+        await expect(errors).to_have_text([re.compile("unavailable")], timeout=15_000)
+        await panel.page.locator(".modal .cancel").click()
+        await expect(panel.page.locator(".modal")).to_have_count(0)
+
+    await panel.revoke(grant["id"])
+    await expect(errors).to_have_text([re.compile("still be active.*unavailable")])
+
+    api.hooks.clear()
+    await panel.open()
+    assert await panel.messages("danger") == ""
+
+
+@on_releases()
+async def test_submitting_again_after_a_lost_response_creates_one_grant(service, cloud, api, log_in):
+    async def lose_response(route):
+        await route.fetch()
+        await route.abort()
+
+    panel = await log_in(cloud.user("member"))
+    submit = panel.page.locator(".modal:visible input[type=submit]")
+    error = panel.page.locator(".modal:visible .alert-danger")
+    await panel.fill_form("Create Grant", "heat", "member", description="first")
+
+    api.respond("/v4/service-grants", 504, {}, once=True)
+    await submit.click()
+    await expect(error).to_contain_text("unavailable", timeout=15_000)
+
+    await panel.page.route("**/create/", lose_response, times=1)
+    async with panel.page.expect_event("requestfailed"):
+        await submit.click()
+    await expect(panel.page.locator(".modal")).to_have_count(0)
+
+    await panel.fill_form("Create Grant", "heat", "member", description="first")
+    await panel.follow(submit)
+    assert len(await panel.rows()) == 1
+
+    await panel.fill_form("Create Grant", "heat", "member", description="second")
+    api.respond("/v4/service-grants", 504, {}, once=True)
+    await submit.click()
+    await expect(error).to_contain_text("unavailable", timeout=15_000)
+
+    await panel.page.fill(".modal:visible #id_description", "edited")
+    await submit.click()
+    await expect(error).to_contain_text("already created", timeout=15_000)
+    await panel.open()
+    assert len(await panel.rows()) == 2
+
+
+@on_releases()
+async def test_a_description_is_kept_as_pasted_or_refused_with_a_message(service, cloud, log_in):
+    panel = await log_in(cloud.user("member"))
+    dialog = panel.page.locator(".modal:visible")
+    description, submit = dialog.locator("#id_description"), dialog.locator("input[type=submit]")
+    await panel.fill_form("Create Grant", "heat", "member")
+
+    for text, message in (("x" * 300, "at most 255"), ("a\u202eb", "Description: must not contain control")):
+        await description.clear()
+        await panel.page.keyboard.insert_text(text)
+        await submit.click()
+        await expect(dialog).to_contain_text(message, timeout=15_000)
+        await expect(description).to_have_value(text)
+
+    text = "10\u00a0GB\u3000\U0001f469\u200d\U0001f4bb"
+    await description.fill(text)
+    await panel.follow(submit)
+    [(grant_id, row)] = (await panel.rows()).items()
+    assert row["Description and ID"] == f"{text}\n{grant_id}"
+
+
+@on_releases()
+async def test_a_filter_finds_the_rows_that_show_a_name(start, service, cloud, log_in):
+    old_name, new_name = uuid.uuid4().hex, f"{uuid.uuid4().hex[:8]}  {MARKUP}"
+    user = cloud.user("member", project_id=cloud.create("project", name=old_name))
+    await service.register("aodh")
+    await service.update("aodh", delegation={"display_name": "heat"})
+    node = await start(workloads=workloads.CEILING)
+    grants = [await service.grant(user), await service.grant(user, "aodh")]
+    grants.append(await workloads.grant(node, user, workloads.Issuer().grantee()))
+    heat, aodh, csi = (grant["id"] for grant in grants)
+    cloud.update("project", user.project_id, name=new_name)
+    panel = await log_in(user)
+    rows = await panel.rows()
+
+    assert await panel.filter("Project", rows[heat]["Project"]) == {heat, aodh, csi}
+    assert await panel.filter("Project", old_name) == set()
+    for grant_id, row in rows.items():
+        assert await panel.filter("Service", row["Service"]) == {grant_id}
+    assert await panel.filter("Service", "heat") == {heat, aodh}
+    assert await panel.filter("Service", "csi") == {csi}
+    assert await panel.filter("Service", "another csi") == set()
+
+
+@on_releases()
+async def test_a_status_is_chosen_from_a_list(service, cloud, log_in):
+    user = cloud.user("member")
+    active = (await service.grant(user))["id"]
+    expired = await backdate(service, await service.grant(user), expires_at=1)
+    panel = await log_in(user)
+    assert (await panel.rows())[expired]["Status"] == "Expired"
+
+    choices = await panel.page.locator(".table_search option").all_text_contents()
+    assert sum("Status" in choice for choice in choices) == 3
+
+    await panel.filter("Project", "left in the box")
+    for status, expected in (("Active", {active}), ("Paused", set()), ("Disabled or Expired", {expired})):
+        assert await panel.filter("Status", status) == expected
+        assert await panel.messages("danger") == ""
+        await expect(panel.page.locator(".table_search input[type=text]")).to_be_hidden()
+
+
+@on_releases()
+async def test_the_actions_stay_on_a_narrow_screen(service, cloud, log_in, tmp_path):
+    user = cloud.user("member")
+    grant = await service.grant(user, description="Heat stack web")
+    panel = await log_in(user)
+
+    for width in (1200, 1000, 800, 400):
+        await panel.page.set_viewport_size({"width": width, "height": 900})
+        await panel.page.screenshot(path=tmp_path / f"{width}.png")
+        for button in await panel.page.locator(".actions_column .btn, .table_actions .btn").all():
+            await expect(button).to_be_in_viewport(ratio=0.99)
+
+    await panel.revoke(grant["id"])
+    assert await panel.rows() == {}
+
+
+@on_releases()
+async def test_a_long_name_wraps_between_words(service, cloud, log_in, tmp_path):
+    name = f"Telecommunications infrastructure-preproduction {uuid.uuid4().hex[:8]}"
+    user = cloud.user("member", project_id=cloud.create("project", name=name))
+    await service.grant(user, description="A description that asks for much of the table's width. " * 4)
+    panel = await log_in(user)
+    await panel.page.screenshot(path=tmp_path / "names.png")
+
+    broken_words = await panel.page.get_by_role("cell", name=name).evaluate(
+        r"""cell => {
+            const text = cell.firstChild;
+            return [...text.data.matchAll(/\w+/g)].filter(word => {
+                const range = new Range();
+                range.setStart(text, word.index);
+                range.setEnd(text, word.index + word[0].length);
+                return range.getClientRects().length > 1;
+            }).map(word => word[0]);
+        }"""
+    )
+    assert broken_words == []

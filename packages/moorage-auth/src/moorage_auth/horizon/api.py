@@ -25,12 +25,12 @@ _TIMEOUT: Final = 15
 _ADMIN_ROLES: Final = frozenset({"admin", "manager"})
 _GRANTOR_LEFT: Final = frozenset({"grantor_disabled", "membership_lapsed", "role_lost"})
 _FIELD_LABELS: Final = {
+    "description": gettext_lazy("Description"),
     "expires_at": gettext_lazy("Expiration Date"),
     "grantee_client_id": gettext_lazy("Service"),
     "project_id": gettext_lazy("Project"),
     "roles": gettext_lazy("Roles"),
     "services": gettext_lazy("Limit to APIs"),
-    "status": gettext_lazy("Status"),
 }
 _log = logging.getLogger(__name__)
 
@@ -110,7 +110,9 @@ def _describe(error: Exception) -> str:
         return str(_("The delegation service did not accept your session. Log in again."))
 
     message = str(error.message).partition(" (HTTP ")[0]
-    field, _separator, problem = message.partition(": ")
+    field, _separator, problem = message.removeprefix("service_grant.").partition(": ")
+    if field == "Idempotency-Key":
+        return str(_("An earlier submission already created a grant. Reload the table to see it."))
     return f"{_FIELD_LABELS[field]}: {problem}" if field in _FIELD_LABELS else message
 
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import re
+import uuid
 from datetime import date, datetime, time, timedelta
 from typing import Any
 
+from django.core import signing
+from django.core.validators import MaxLengthValidator
 from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
@@ -16,6 +20,7 @@ from moorage_auth.transport import Json
 from . import api
 
 _PRIVILEGED_ROLES = ("admin", "service")
+_KEY = re.compile(r"\A[0-9a-f]{32}\Z")
 
 
 class ServiceForm(forms.SelfHandlingForm):
@@ -23,17 +28,26 @@ class ServiceForm(forms.SelfHandlingForm):
 
     feature = ""
     service = forms.ChoiceField(label=_("Service"))
+    # The form carries the result of `load`, so that it can be shown again with its input while the service is down.
+    offer = forms.CharField(widget=forms.HiddenInput, required=False)
 
     def __init__(self, request: HttpRequest, *args: Any, **kwargs: Any) -> None:
         super().__init__(request, *args, **kwargs)
-        with api.client(request) as delegation:
-            self.names = api.service_names(delegation, self.feature)
-            self.load(delegation)
+        salt = f"{__name__}.{self.feature}"
+        try:
+            self.loaded = signing.loads(self.data.get("offer", ""), salt=salt)
+        except signing.BadSignature:
+            with api.client(request) as delegation:
+                self.loaded = self.load(delegation)
+            self.fields["offer"].initial = signing.dumps(self.loaded, salt=salt, compress=True)
+
+        self.names = self.loaded["names"]
         prompt = _("Select a service") if self.names else _("No service is available")
         self.fields["service"].choices = [("", prompt), *self.names.items()]
 
-    def load(self, delegation: Client) -> None:
-        """Read whatever else the form needs."""
+    def load(self, delegation: Client) -> Json:
+        """Read what the form needs from the service."""
+        return {"names": api.service_names(delegation, self.feature)}
 
     def handle(self, request: HttpRequest, data: dict[str, Any]) -> bool:
         try:
@@ -65,28 +79,37 @@ class CreateGrantForm(ServiceForm):
         required=False,
         help_text=_("The grant ends when this day begins. Without a date, it lasts as long as the service allows."),
     )
-    description = forms.CharField(label=_("Description"), max_length=255, required=False)
+    # With `max_length`, the browser would silently cut pasted text.
+    description = forms.CharField(label=_("Description"), validators=[MaxLengthValidator(255)], required=False)
+    idempotency_key = forms.RegexField(_KEY, widget=forms.HiddenInput)
     # The API refuses the form if the user has switched to another project since it was shown.
     project_id = forms.CharField(widget=forms.HiddenInput)
 
     def __init__(self, request: HttpRequest, *args: Any, **kwargs: Any) -> None:
         super().__init__(request, *args, **kwargs)
+        self.roles_by_service = self.loaded["roles"]
         offered = {name for names in self.roles_by_service.values() for name in names}
         self.fields["roles"].choices = [(name, name) for name in sorted(offered)]
         self.fields["project_id"].initial = request.user.project_id
 
+        key = request.GET.get("key", "")
+        self.fields["idempotency_key"].initial = key if _KEY.match(key) else uuid.uuid4().hex
+
         service_types = {service["type"] for service in request.user.service_catalog}
         self.fields["services"].choices = [(name, name) for name in sorted(service_types)]
 
-    def load(self, delegation: Client) -> None:
+    def load(self, delegation: Client) -> Json:
         services = [service for service in delegation.services() if service[self.feature]]
-        self.lifetimes = {service["client_id"]: service["max_grant_lifetime"] for service in services}
 
         held = {role["name"]: role["name"] for role in self.request.user.roles}
         if any(service["max_role_ids"] for service in services):
             held = delegation.own_roles()  # a ceiling lists IDs, which Horizon's session lacks
 
-        self.roles_by_service = {service["client_id"]: _within_ceiling(held, service) for service in services}
+        return {
+            **super().load(delegation),
+            "lifetimes": {service["client_id"]: service["max_grant_lifetime"] for service in services},
+            "roles": {service["client_id"]: _within_ceiling(held, service) for service in services},
+        }
 
     def clean(self) -> dict[str, Any]:
         data: dict[str, Any] = super().clean()
@@ -102,7 +125,7 @@ class CreateGrantForm(ServiceForm):
         if day and day <= timezone.localdate():
             raise forms.ValidationError(_("Choose tomorrow or a later day."))
 
-        if day and (lifetime := self.lifetimes.get(self.cleaned_data.get("service"))):
+        if day and (lifetime := self.loaded["lifetimes"].get(self.cleaned_data.get("service"))):
             latest = timezone.localdate(timezone.now() + timedelta(seconds=lifetime))
             if day > latest:
                 message = _("A grant for this service must end by %s. Leave the date empty for the longest time.")
@@ -112,6 +135,7 @@ class CreateGrantForm(ServiceForm):
     def submit(self, delegation: Client, data: dict[str, Any]) -> str:
         day = data["expires_on"]
         grant = delegation.create_grant(
+            idempotency_key=data["idempotency_key"],
             grantee_client_id=data["service"],
             project_id=data["project_id"],
             roles=[{"name": name} for name in data["roles"]],

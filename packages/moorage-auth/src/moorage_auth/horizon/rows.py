@@ -50,6 +50,8 @@ class GrantRow:
     workload: Workload | None = None
     issuer: str | None = None
     subject: str | None = None
+    grantee_name: str = ""
+    """The name in `service`, without what the table adds to it."""
     revocable: bool = True
 
     @classmethod
@@ -81,6 +83,7 @@ class GrantRow:
             workload=Workload.of(grant),
             issuer=grantee.get("issuer"),
             subject=grantee.get("subject"),
+            grantee_name=grant.get("grantee_name") or "",
             revocable=revocable,
         )
 

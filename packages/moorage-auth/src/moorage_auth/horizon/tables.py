@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import uuid
 from collections import defaultdict
 from datetime import datetime
 from http import HTTPStatus
@@ -18,21 +20,11 @@ from horizon import messages, tables
 from moorage_auth.osc.client import Workload
 
 from . import api
+from .filters import FilterGrants
 from .rows import GrantRow
 
 URLS = "horizon:identity:service_grants"
-
-
-class FilterGrants(tables.FilterAction):
-    filter_type = "server"
-    filter_choices = (
-        ("project_name", _("Project ="), True),
-        ("grantor_name", _("User ="), True),
-        ("grantee_name", _("Service ="), True),
-        ("status", _("Status ="), True, _("Active, Paused or Disabled")),
-        ("project_id", _("Project ID ="), True),
-        ("grantor_user_id", _("User ID ="), True),
-    )
+_LONG_WORD = re.compile(r"([^\s-]{21,})")
 
 
 class CreateGrant(tables.LinkAction):
@@ -44,6 +36,10 @@ class CreateGrant(tables.LinkAction):
 
     def allowed(self, request: HttpRequest, _row: object) -> bool:
         return bool(request.user.project_id)
+
+    def get_link_url(self, datum: object = None) -> str:
+        """Give the page's dialogs one idempotency key, because Horizon closes a dialog whose response is lost."""
+        return f"{super().get_link_url(datum)}?key={uuid.uuid4().hex}"
 
 
 class EndOperations(tables.LinkAction):
@@ -151,6 +147,13 @@ def _time(moment: datetime | None) -> str:
     return str(format_html('<span class="grant-date">{}</span> {}', f"{local:%Y-%m-%d}", f"{local:%H:%M %Z}"))
 
 
+def _wrappable(text: str) -> str:
+    """Render a name that wraps at spaces and hyphens, and also inside a word that is too long for any column."""
+    parts = _LONG_WORD.split(text)
+    pairs = zip(parts[::2], [*parts[1::2], ""])
+    return str(format_html_join("", '{}<span class="grant-long-word">{}</span>', pairs))
+
+
 def _description_and_id(row: GrantRow) -> str:
     """Render the cell with a grant's description and ID.
 
@@ -176,10 +179,10 @@ class GrantsTable(tables.DataTable):
     description = tables.Column(
         _description_and_id, verbose_name=_("Description and ID"), classes=("grant-description",)
     )
-    service = tables.Column("service", verbose_name=_("Service"))
-    project = tables.Column("project", verbose_name=_("Project"))
-    user = tables.Column("user", verbose_name=_("Acts For"))
-    roles = tables.Column("roles", verbose_name=_("Roles"))
+    service = tables.Column(lambda row: _wrappable(row.service), verbose_name=_("Service"))
+    project = tables.Column(lambda row: _wrappable(row.project), verbose_name=_("Project"))
+    user = tables.Column(lambda row: _wrappable(row.user), verbose_name=_("Acts For"))
+    roles = tables.Column(lambda row: _wrappable(row.roles), verbose_name=_("Roles"))
     created = tables.Column(lambda row: _time(row.created_at), verbose_name=_("Created"), classes=("grant-time",))
     expires = tables.Column(lambda row: _time(row.expires_at), verbose_name=_("Expires"), classes=("grant-time",))
     last_used = tables.Column(lambda row: _time(row.last_used_at), verbose_name=_("Last Used"), classes=("grant-time",))

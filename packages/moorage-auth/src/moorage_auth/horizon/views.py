@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
+from django.contrib.messages import get_messages
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.urls import reverse_lazy
@@ -15,6 +16,7 @@ from horizon import forms, messages, tables
 from horizon.utils.functions import get_page_size, get_timezone
 
 from . import api
+from .filters import Filter
 from .forms import CreateGrantForm, EndOperationsForm
 from .rows import GrantRow
 from .tables import URLS, DomainGrantsTable, GrantsTable
@@ -47,31 +49,36 @@ class GrantsView(InUserTimeZone, tables.DataTableView):
 
     def get_data(self) -> list[GrantRow]:
         table = self.get_table()
+        applied = Filter(table)
         names = api.session_names(self.request)
         try:
             with api.client(self.request, for_domain=table.for_domain) as delegation:
-                page = delegation.grant_page(**self._query())
                 names |= api.service_names(delegation)
+                page = delegation.grant_page(**applied.query(names), **self._paging())
                 table.previous, table.following = (_marker(page["links"][name]) for name in ("previous", "next"))
-                return [
+                rows = [
                     GrantRow.of(grant, names, revocable=table.for_domain or api.may_revoke(self.request, grant))
                     for grant in page["service_grants"]
                 ]
         except api.RequestFailed as error:
-            messages.error(self.request, str(error))
+            # A revocation that failed for the same reason has already reported it.
+            if not any(str(error) in str(message) for message in get_messages(self.request)):
+                messages.error(self.request, str(error))
             table.failed = True
             return []
 
-    def _query(self) -> dict[str, str | None]:
+        return [row for row in rows if applied.accepts(row)]
+
+    def _paging(self) -> dict[str, str | None]:
         before = self.request.GET.get(self.table_class._meta.prev_pagination_param)
         after = self.request.GET.get(self.table_class._meta.pagination_param)
         limit = max(1, min(get_page_size(self.request), _MAX_PAGE_SIZE))
-        paging = {"limit": str(limit), "marker": before or after or None, "page_reverse": "true" if before else None}
-
-        filters = self.get_filters()
-        if "status" in filters:
-            filters["status"] = filters["status"].lower()
-        return {**filters, **paging}
+        return {
+            "sort": "newest",
+            "limit": str(limit),
+            "marker": before or after or None,
+            "page_reverse": "true" if before else None,
+        }
 
     def has_prev_data(self, table: GrantsTable) -> bool:
         return bool(table.previous)
@@ -98,8 +105,7 @@ class ServiceFormView(InUserTimeZone, forms.ModalFormView):
         try:
             return super().dispatch(request, *args, **kwargs)
         except api.RequestFailed as error:  # the form could not list the services
-            messages.error(request, str(error))
-            return redirect(self.success_url)
+            return self.render_to_response(self.get_context_data(form=None, failure=str(error)))
 
     def get_context_data(self, **kwargs: Any) -> dict[str, Any]:
         explanation = self.explanation % {"project": self.request.user.project_name}

@@ -65,9 +65,12 @@ class Client:
         parameters = {name: value for name, value in query.items() if value is not None}
         return self._page("service-grants", parameters)
 
-    def create_grant(self, **fields: object) -> Json:
+    def create_grant(self, *, idempotency_key: str = "", **fields: object) -> Json:
         body = {"service_grant": {name: value for name, value in fields.items() if value is not None}}
-        return dict(self.session.post(f"{self._base}/service-grants", json=body).json()["service_grant"])
+        headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
+        return dict(
+            self.session.post(f"{self._base}/service-grants", json=body, headers=headers).json()["service_grant"]
+        )
 
     def get_grant(self, grant_id: str) -> Json:
         return dict(self.session.get(self._grant_url(grant_id)).json()["service_grant"])
