@@ -45,6 +45,7 @@ BENCHMARKS = {
     "delegation": "redemptions against trusts, application credentials and Hydra; validation; 100,000 grants",
     "workloads": "workload logins against application credentials; 100,000 grants; memory of the agent",
     "filter": "the filter with a warm catalog against validation by Keystone; its cost for a Keystone token",
+    "revocation": "CPU of the service while 200 API workers poll; time until an API refuses a revoked token",
     "isolation": "logins beside a revoked workload; the filter with a frozen service; speed against release 0.4.0",
     "actors": "redemptions with actor labels and the filter with its log on, against release 0.5.0",
     "panel": "API requests and time for the Horizon panel's list, with 10 and 10,000 grants",

@@ -10,6 +10,7 @@ The facade validates with the token of one service user, as `auth_token` does. H
 import asyncio
 import os
 import random
+import re
 import sys
 import time
 import uuid
@@ -76,6 +77,16 @@ async def service_process(
             yield service, psutil.Process(process.pid)
 
 
+async def keystone_requests(service: Service, method: str = r"\w+") -> float:
+    """Return the number of requests that the service has sent to Keystone, by default with any method."""
+    port = service.ctx.config.interface_metrics.tcp_address.port
+    async with service.session.get(f"http://127.0.0.1:{port}/metrics") as response:
+        counts = re.findall(rf'keystone_requests_total{{method="{method}"}} (\S+)', await response.text())
+
+    assert counts
+    return sum(map(float, counts))
+
+
 async def rate(plan: Plan, workers: Sequence[Call], clock: Callable[[], float] = time.perf_counter) -> float:
     """Let each worker repeat its call, and return the successful calls per second of `clock`."""
 
@@ -124,18 +135,13 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
             keystone, "POST", json={"auth": {"identity": {"methods": [method], method: credentials}, **scope}}
         )
 
-    async def reads() -> float:
-        port = service.ctx.config.interface_metrics.tcp_address.port
-        async with service.session.get(f"http://127.0.0.1:{port}/metrics") as response:
-            return float((await response.text()).split('keystone_requests_total{method="GET"} ')[1].split()[0])
-
     async def reads_of(call: Call) -> float:
         """The least of three, because cached values are renewed now and then."""
         counts = []
         for _ in range(3):
-            before = await reads()
+            before = await keystone_requests(service, "GET")
             assert (await call()).status < 300
-            counts.append(await reads() - before)
+            counts.append(await keystone_requests(service, "GET") - before)
         return min(counts)
 
     users, trustee = [cloud.user("member") for _ in range(GRANTORS)], cloud.user("member")

@@ -1,7 +1,11 @@
-"""The filter runs in process, in front of an empty application. Keystone and the service run as in `delegation`.
+"""The filter runs in process with its default options, in front of an empty application.
+
+Keystone and the service run as in `delegation`. Rates are per CPU-second of the filter's process, or of Keystone's. They
+include the filter's polls of the revocation list, and `revocation` measures what those cost the service.
 
 The catalog has ten services with three endpoints each. Keystone returns it with each validation, as `auth_token`
 requests by default. The filter verifies a token's signature once; the rows for new tokens clear that cache each time.
+The catalog is warm once a worker has had a token of the same user and project. That first request is an online check.
 
 For the overhead, both filters find the Keystone token in their in-process cache, where the added share is largest.
 They take turns request by request, and their median times are compared.
@@ -14,17 +18,21 @@ from functools import partial
 from unittest.mock import patch
 
 import aiohttp
+import psutil
 import requests
 import uvloop
 import webob
 from keystonemiddleware import auth_token
+from tests.delegation.bounds import OUTAGE_BOUND
 from tests.delegation.integrations.wsgi import protect
 from tests.real.delegation.cloud import Cloud, running_cloud
 
 from bench.delegation.delegation import compare, local_rate, rate, service_process
+from bench.harness.machine import cpu_seconds
 from bench.harness.plan import Plan
 from bench.harness.table import Row, paired, spread
 from moorage_auth.middleware import filter_factory
+from moorage_auth.middleware.changes import Changes
 from moorage_auth.middleware.claims import v3_token
 from moorage_auth.middleware.issuers import Issuers
 from moorage_auth.middleware.validator import Validator, cached_peek, verified_payload
@@ -56,17 +64,21 @@ async def _measure(plan: Plan, cloud: Cloud) -> list[Row]:
     def validate_offline() -> None:
         cached_peek.cache_clear()
         verified_payload.cache_clear()
-        assert v3_token(validator.validate(token))
+        assert v3_token(validator.validate(token).claims)
 
     def first_request() -> None:
         cached_peek.cache_clear()
         verified_payload.cache_clear()
         delegated()
 
+    def keystone_cpu() -> float:
+        return sum(cpu_seconds(each.pid) for each in keystone_processes)
+
+    keystone_processes = psutil.Process(cloud.server.process.pid).children(recursive=True)
     command = ("moorage.cli", "delegation", "serve", "--config")
     async with service_process(cloud, plan.folder / "service", *command) as (service, _):
         token = (await service.redeem(await service.grant(cloud.bob))).token
-        validator = Validator(Issuers(Transport(service.public)), service.public)
+        validator = Validator(Issuers(Transport(service.public), Changes(), OUTAGE_BOUND), service.public)
         through_filter = partial(_request, cloud, filter_factory, delegation_public_endpoint=service.public)
         delegated = through_filter(token)
 
@@ -79,10 +91,10 @@ async def _measure(plan: Plan, cloud: Cloud) -> list[Row]:
                 15,
             ),
             ("whole requests through the filter with a warm catalog against Keystone's validation", delegated, "", 10),
-            ("whole requests through the filter with a warm catalog, new tokens only", first_request, "", None),
+            ("whole requests through the filter with a warm catalog, new tokens only", first_request, "", 5),
         ):
-            online = partial(rate, plan, [partial(validate_online, query)] * 2)
-            rows.append(await compare(plan, title, partial(local_rate, plan, work), online, goal))
+            online = partial(rate, plan, [partial(validate_online, query)] * 2, keystone_cpu)
+            rows.append(await compare(plan, title, partial(local_rate, plan, work, time.process_time), online, goal))
 
         stock = _request(cloud, auth_token.filter_factory, cloud.bob.token)
         return [*rows, _overhead(plan, through_filter(cloud.bob.token), stock)]
@@ -98,7 +110,7 @@ def _request(cloud: Cloud, factory: Callable, token: str, **options: str) -> Wor
     def send() -> None:
         assert call(token).status_code == 200
 
-    call = protect(factory, application, token_cache_time=300, **cloud.authtoken_options, **options)
+    call = protect(factory, application, token_cache_time=OUTAGE_BOUND, **cloud.authtoken_options, **options)
     send()
     return send
 
@@ -109,7 +121,8 @@ def _requests_per_call(work: Work) -> Row:
             work()
 
     count = f"{send.call_count / CALLS:g}"
-    return Row("requests that the filter sends per call, with a warm catalog", count, "-", count, "0", not send.called)
+    title = "requests that the filter sends per call between its polls, with a warm catalog"
+    return Row(title, count, "-", count, "0", not send.called)
 
 
 def _overhead(plan: Plan, ours: Work, stock: Work) -> Row:

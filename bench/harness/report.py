@@ -61,6 +61,7 @@ SECTIONS = {
             ],
             "workloads": ["workload logins"],
             "filter": ["the filter"],
+            "revocation": ["API workers poll", "an API refuses"],
             "isolation": ["valid logins", "service hangs"],
             "heat": ["Heat scale-up, against"],
         },
