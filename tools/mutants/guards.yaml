@@ -433,6 +433,10 @@ moorage_auth/middleware/validator.py:
 moorage_auth/middleware/changes.py:
   tests: [tests/delegation/integrations/test_filter_revocation.py]
   functions: [add, last_version, _subjects]
+  equivalent:
+    - reason: Versions are only compared.
+      mutants:
+        - "Changes.add: self.version += 1 -> self.version += 2"
 moorage_auth/middleware/live_checks.py:
   tests: [tests/delegation/integrations/test_filter_revocation.py, tests/delegation/integrations/test_filter_rules.py]
   functions: [describe, describe_expired, _last, _last_check, _check, _body, _authority]

@@ -26,6 +26,17 @@ TWO_ROLES = {
     "openstack_context.roles": ["member", "reader"],
     "openstack_context.scope_roles": [{"id": name, "name": name} for name in ("member", "reader")],
 }
+OWN_TOKEN = {"act": None, "client_id": None, "delegation_context": {"auth_method": "plain"}}
+OTHER_CLIENT = dict.fromkeys(("client_id", "act.client_id", "delegation_context.actor_client_id"), "glance")
+OTHER_AUTHORITIES = [
+    OTHER_GRANT,
+    TWO_ROLES,
+    CHAIN,
+    CHAIN | {"delegation_context.root_jti": "other"},
+    CHAIN | OTHER_CLIENT,
+    OWN_TOKEN,
+    OWN_TOKEN | {"jti": "other"},
+]
 
 
 def background_reads():
@@ -136,6 +147,16 @@ def test_new_token_has_a_role_that_returned_after_the_last_check(start_worker, d
     delegation.answer_checks((200, live_token("member", "reader")))
     frozen.shift(2)
     assert call(forge(TWO_ROLES)).json["X-Roles"] == "member,reader"
+
+
+@pytest.mark.parametrize(("live_roles", "delay"), [(["member", "reader"], 2), (["reader"], 0)])
+def test_token_that_shows_no_returned_role_needs_no_new_check(status, delegation, frozen, live_roles, delay):
+    delegation.list_change("grant/g")
+    delegation.answer_checks((200, live_token(*live_roles)))
+    assert status(forge(TWO_ROLES)) == 200
+
+    frozen.shift(delay)
+    assert (status(forge(TWO_ROLES)), delegation.checks) == (200, 1)
 
 
 def test_refused_token_is_not_checked_for_each_request(status, delegation):
@@ -279,11 +300,11 @@ def test_uwsgi_without_threads_checks_on_the_requests_path(status, delegation, f
 
 def test_one_check_covers_all_tokens_of_a_grant(status, delegation, frozen):
     tokens = [forge({"jti": f"token-{n}"}) for n in range(3)]
-    others = [forge(OTHER_GRANT), forge(TWO_ROLES), forge(CHAIN), forge(CHAIN | {"delegation_context.root_jti": "r"})]
+    others = [forge(changes) for changes in OTHER_AUTHORITIES]
     frozen.shift(55)
 
     assert ([status(token) for token in tokens], delegation.checks) == ([200] * 3, 1)
-    assert ([status(token) for token in others], delegation.checks) == ([200] * 4, 5)
+    assert ({status(token) for token in others}, delegation.checks) == ({200}, 1 + len(others))
 
 
 def test_issue_of_a_token_counts_as_a_check(status, delegation, with_catalog):
@@ -373,14 +394,18 @@ def test_service_before_its_upgrade_revokes_within_a_minute(status, delegation, 
 
 
 def test_change_is_forgotten_once_no_token_can_match_it(delegation):
-    delegation.list_change("grant/g")
-    changes, claims = Changes(), {"delegation_context": {"grant_id": "g"}}
-    changes.add(delegation.changes, now=0)
+    def remembered():
+        return [name for name in "ab" if changes.last_version({"delegation_context": {"grant_id": name}}) != UNCHANGED]
 
-    changes.add([], now=MAX_TOKEN_LIFETIME)
-    assert changes.last_version(claims) != UNCHANGED
-    changes.add([], now=MAX_TOKEN_LIFETIME + 1)
-    assert changes.last_version(claims) == UNCHANGED
+    changes = Changes()
+    for now, name in enumerate("aba"):
+        delegation.list_change(f"grant/{name}")
+        changes.add(delegation.changes[-1:], now)
+
+    changes.add([], now=1 + MAX_TOKEN_LIFETIME)
+    assert remembered() == ["a", "b"]
+    changes.add([], now=2 + MAX_TOKEN_LIFETIME)
+    assert remembered() == ["a"]
 
 
 def test_full_table_drops_the_least_recently_used_entry():
