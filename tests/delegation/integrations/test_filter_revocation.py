@@ -32,7 +32,7 @@ OTHER_AUTHORITIES = [
     OTHER_GRANT,
     TWO_ROLES,
     CHAIN,
-    CHAIN | {"delegation_context.root_jti": "other"},
+    CHAIN | {"delegation_context.root_jti": "other-root"},
     CHAIN | OTHER_CLIENT,
     OWN_TOKEN,
     OWN_TOKEN | {"jti": "other"},
