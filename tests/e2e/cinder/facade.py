@@ -39,7 +39,7 @@ async def delegation_service(api, folder, **delegation):
         yield service, *logins
 
 
-async def roll_out(api, **spec):
+async def roll_out(api, /, **spec):
     await api.client.patch(CINDER, api.key("cinder"), {"spec": spec})
     return await api.until(CINDER, "cinder", holds("Ready"))
 

@@ -4,10 +4,13 @@ import asyncio
 import json
 import subprocess
 from contextlib import AsyncExitStack
+from time import monotonic
 from types import SimpleNamespace
 
 import aiohttp
 import pytest
+from tests.delegation import deadlines
+from tests.delegation.bounds import SERVICE_BOUND
 from tests.e2e.cinder.backup_model.client import add_tenant
 from tests.e2e.cinder.backup_model.fixed_sequences import run_fixed_sequence
 from tests.e2e.cinder.backup_model.model import Model
@@ -344,6 +347,34 @@ async def test_delegated_token_finds_barbican_in_its_catalog(api, tmp_path):
 
     await roll_out(api, delegation=None)
     await delegated("GET", "/volumes", status=(401,))
+
+
+@pytest.mark.acceptance
+async def test_a_deleted_grant_stops_working_within_five_seconds(api, tmp_path):
+    address = (await api.client.get(resources.SERVICES, api.key("cinder")))["spec"]["clusterIP"]
+    url = f"http://{address}:8776/v3/volumes"
+    server = (await api.client.get(CINDER, api.key("cinder")))["spec"]["api"]["uwsgi"]
+
+    async def statuses(token):
+        """Concurrent requests, so that both workers get some."""
+        return set(await asyncio.gather(*(deadlines.status(url, token) for _ in range(20))))
+
+    async with delegation_service(api, tmp_path) as (service, alice, _):
+        workers = {"uwsgi": {"processes": 2, "threads": 1}}
+        await roll_out(api, delegation={"publicEndpoint": service.public}, api=workers)
+        try:
+            user = SimpleNamespace(project_id=alice.details["project"]["id"], token=alice.token)
+            deleted, kept = [await service.grant(user) for _ in range(2)]
+            revoked, unseen, valid = [(await service.redeem(grant)).token for grant in (deleted, deleted, kept)]
+            assert [await statuses(token) for token in (valid, revoked)] == [{200}, {200}]
+
+            assert (await service.delete(deleted, token=alice.token)).status == 204
+            deadline = monotonic() + SERVICE_BOUND
+            await deadlines.keep_using(url, revoked=[revoked], valid=[valid], until=deadline)
+
+            assert [await statuses(token) for token in (revoked, unseen, valid)] == [{401}, {401}, {200}]
+        finally:
+            await roll_out(api, delegation=None, api={"uwsgi": server})
 
 
 @pytest.mark.acceptance
