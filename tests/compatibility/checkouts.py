@@ -12,7 +12,7 @@ COMMAND = Path(sys.executable).with_name("moorage")
 
 def check_out(release, folder):
     folder.mkdir(exist_ok=True)
-    source = subprocess.check_output(["git", "archive", COMMITS[release], "src", "tests"], cwd=ROOT)
+    source = subprocess.check_output(["git", "archive", COMMITS[release], "src", "packages", "tests"], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=source, cwd=folder, check=True)
     return folder
 
