@@ -12,7 +12,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 from playwright.async_api import expect
-from tests.delegation.harness import RecordingProxy
+from tests.delegation.harness import RecordingProxy, without_grace
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel
 from tests.delegation.workloads import harness as workloads
 from tests.real.chromium import chromium, profile
@@ -75,9 +75,9 @@ async def backdate(service, grant, **ages):
 
 
 @on_releases(newest_marks=())
-async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
+async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in, lock):
     await service.set_policy(display_name=MARKUP)
-    user = cloud.user("member", "operator", project_id=cloud.create("project", name=MARKUP))
+    user = cloud.user("member", "operator", project_id=cloud.create("project", name=f"{MARKUP} {lock.stem}"))
     await service.grant(cloud.bob)
     day = f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%d}"
     panel = await log_in(user)
@@ -91,7 +91,7 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
     [(grant_id, row)] = (await panel.rows()).items()
     expected = {
         "Service": AS_TEXT,
-        "Project": AS_TEXT,
+        "Project": f"{AS_TEXT} {lock.stem}",
         "Description and ID": f"{AS_TEXT}\n{grant_id}",
         "Acts For": user.name,
         "Roles": "member (only image)",
@@ -169,6 +169,7 @@ async def test_a_date_is_in_each_users_own_time_zone(service, cloud, log_in):
 
 
 @on_releases()
+@without_grace
 async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log_in):
     user = cloud.user("member", "operator")
     used = await service.grant(user, roles=[{"name": "member"}])
