@@ -2,7 +2,8 @@
 
 Each of 200 busy workers polls with the filter's own code, on a connection of its own, over plain HTTP. The store has 10,000
 recent revocations, and gets new ones at the rate that keeps this number. The service's CPU time includes its background
-tasks. A worker's first poll returns the whole list, and has a row of its own.
+tasks. A worker's first poll returns the whole list, and has a row of its own. Requests to Keystone are those of
+the run with the fewest, because the service's periodic maintenance sends some with or without polls.
 
 For the delays, access is revoked right after a filter's first request, when its knowledge lasts longest. The token is then
 sent every 50 ms until it is refused, and the row shows the longest run. A token that is sent rarely misses the check in the
@@ -71,20 +72,21 @@ async def _polling(plan: Plan, service: Service, process: psutil.Process) -> lis
     issuers = [Issuers(GuardedTransport(service.public), changes, OUTAGE_BOUND) for _ in range(worker_count)]
     workers = [partial(each.with_key, "default", key_id) for each in issuers]
 
-    requests_before = await keystone_requests(service)
     start_cpu, _ = await cpu_during(asyncio.to_thread(_start, workers))
 
-    shares = []
+    shares, request_counts = [], []
     revoking = asyncio.create_task(_keep_revoking(service, MAX_TOKEN_LIFETIME / revocation_count))
     polls_before, started = changes.version, time.monotonic()
     for _ in range(plan.long_repetitions):
+        requests_before = await keystone_requests(service)
         used, elapsed = await cpu_during(asyncio.to_thread(_keep_busy, workers, 2 * LIST_MAX_AGE))
         shares.append(100 * used / elapsed)
+        request_counts.append(await keystone_requests(service) - requests_before)
 
     polls = (changes.version - polls_before) / (time.monotonic() - started)
     assert revoking.cancel()
     assert polls > 0.9 * worker_count / LIST_MAX_AGE, "the machine is too busy to send every poll"
-    requests = await keystone_requests(service) - requests_before
+    requests = min(request_counts)
 
     case = f"{worker_count} API workers poll with {revocation_count} recent revocations"
     share, first_poll = spread(shares, "%"), f"{format_number(1e3 * start_cpu / worker_count)} ms"
