@@ -37,6 +37,10 @@ async def run_history(site, seed):
         callers = start_callers(recorder, site, workload.steady, stack)
         workers = start_workers(recorder, site, workload, stack)
 
+        # The workers must have accepted a token before Keystone changes, or their first check would already refuse it.
+        await asyncio.gather(*(call() for call, _pause in workers))
+        await workload.change_users()
+
         is_over = asyncio.Event()
         async with asyncio.TaskGroup() as tasks:
             chance = random.Random(seed)

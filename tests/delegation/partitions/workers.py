@@ -8,6 +8,7 @@ from tests.delegation.integrations.wsgi import default_filter
 from tests.delegation.partitions.callers import Balancer
 from tests.delegation.partitions.history import Kind, Outage, Request
 from tests.delegation.partitions.site import PUBLIC_ENDPOINT
+from tests.delegation.partitions.workload import NEEDED_ROLE
 
 IDLE_SECONDS = 8
 """The mean pause of the worker behind the load balancer."""
@@ -55,7 +56,7 @@ class Worker:
             start = self._recorder.now()
             response = await asyncio.to_thread(self._filter, access.token)
 
-            record = Request(Kind.FILTER, None, start, self._recorder.now(), response.status_code, access.token_targets)
+            record = Request(Kind.FILTER, None, start, self._recorder.now(), _status(response), access.token_targets)
             record.worker = self._route.worker
             self._recorder.history.requests.append(record)
 
@@ -67,6 +68,11 @@ class Worker:
         self._rounds = 0
         self._route.worker = f"{uuid.uuid4().hex[:4]} ({self._label})"
         self._filter = default_filter(PUBLIC_ENDPOINT, f"http://{self._route.address}")
+
+
+def _status(response):
+    lacks_role = response.status_code == 200 and NEEDED_ROLE not in response.json["X-Roles"].split(",")
+    return 403 if lacks_role else response.status_code
 
 
 def start_workers(recorder, site, workload, stack):

@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from functools import partial
 
 from tests.delegation.harness import spiffe_id
-from tests.delegation.partitions.history import NODES, UNAVAILABLE, Kind
+from tests.delegation.partitions.history import KEYSTONE_CHANGES, NODES, UNAVAILABLE, Kind
 from tests.delegation.partitions.recorder import key_id
 from tests.real.delegation.cloud import SYSTEM
 
+NEEDED_ROLE = "member"
+"""The API behind the workers refuses a token without it."""
 RECENT = 4
 """The number of newest grants or assertions that are used again."""
 RECENT_FOR_WORKERS = 12
@@ -56,7 +58,8 @@ class Workload:
 
         self.steady = None
         self._asserted = None
-        self._lost_in_keystone = []
+        self._lost_in_keystone = {}
+        """A user and their access, by the kind of change that ends it."""
 
     async def prepare(self):
         """Create the access that lasts for the whole history. Return False if the nodes were unavailable."""
@@ -69,10 +72,11 @@ class Workload:
         if not (self.steady and self._asserted and await self._obtain_access(self._user, client)):
             return False
 
-        return await self._change_users(client)
+        return await self._obtain_access_to_lose(client)
 
     def for_workers(self):
-        return [self.steady, *self._lost_in_keystone, *self._recent[-RECENT_FOR_WORKERS:]]
+        lost = (access for _user, access in self._lost_in_keystone.values())
+        return [self.steady, *lost, *self._recent[-RECENT_FOR_WORKERS:]]
 
     def actions(self):
         """Return each action with its mean pause in seconds. They all repeat at the same time."""
@@ -158,21 +162,24 @@ class Workload:
         self._recorder.history.stored_grants[node] = stored
         return True
 
-    async def _change_users(self, client):
-        """Disable a user, and remove the role of another. Only workers get their tokens, so no node notices first."""
+    async def change_users(self):
+        """Disable a user, and remove one role of another. Only workers get their tokens, so no node notices first."""
         changes = {
             Kind.DISABLE_USER: lambda user: self._cloud.update("user", user.id, enabled=False),
-            Kind.REMOVE_ROLE: lambda user: user.unassign("member"),
+            Kind.REMOVE_ROLE: lambda user: user.unassign(NEEDED_ROLE),
         }
-        for kind, change in changes.items():
-            user = self._cloud.user("member", domain_id=self._steady_user.domain_id)
+        for kind, (user, access) in self._lost_in_keystone.items():
+            await self._recorder.change_keystone(kind, partial(changes[kind], user), access.grant["id"])
+
+    async def _obtain_access_to_lose(self, client):
+        for kind in KEYSTONE_CHANGES:
+            user = self._cloud.user(NEEDED_ROLE, "operator", domain_id=self._steady_user.domain_id)
             access = await self._obtain_access(user, client)
             if access is None:
                 return False
 
             self._recent.remove(access)
-            self._lost_in_keystone.append(access)
-            await self._recorder.change_keystone(kind, partial(change, user), access.grant["id"])
+            self._lost_in_keystone[kind] = user, access
 
         return True
 
