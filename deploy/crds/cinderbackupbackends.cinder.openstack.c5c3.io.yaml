@@ -133,7 +133,7 @@ spec:
                     description: The IPv4 CIDRs of the monitors and OSDs, for the NetworkPolicy. With Rook, the pod and service
                       networks.
                     minItems: 1
-                    maxItems: 16
+                    maxItems: 64
                     example:
                     - 10.244.0.0/16
                   clusterName:
@@ -184,7 +184,7 @@ spec:
                 additionalProperties:
                   type: string
                 description: More options of the backup service's `[DEFAULT]` section. Options that Moorage sets are refused.
-                maxProperties: 32
+                maxProperties: 128
                 x-kubernetes-validations:
                 - rule: self.all(k, size(k) <= 256 && size(self[k]) <= 1024)
                   message: keys may have at most 256 characters and values at most 1024

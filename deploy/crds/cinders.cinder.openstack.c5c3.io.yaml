@@ -1178,7 +1178,7 @@ spec:
                         description: The IPv4 CIDRs of the monitors and OSDs, for the NetworkPolicy. With Rook, the pod and
                           service networks.
                         minItems: 1
-                        maxItems: 16
+                        maxItems: 64
                         example:
                         - 10.244.0.0/16
                       clusterName:

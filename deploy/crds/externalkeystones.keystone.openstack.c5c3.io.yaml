@@ -176,7 +176,7 @@ spec:
                 description: The cloud's current [auth] methods, in their order. The generated keystone.conf then sets that
                   option, with the federation protocols appended. When unset, it only names the methods for you to append.
                 minItems: 1
-                maxItems: 16
+                maxItems: 64
                 x-kubernetes-list-type: atomic
                 example:
                 - password

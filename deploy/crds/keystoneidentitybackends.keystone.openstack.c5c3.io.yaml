@@ -365,7 +365,7 @@ spec:
                     items:
                       type: string
                     description: Scopes requested at login.
-                    maxItems: 16
+                    maxItems: 64
                     x-kubernetes-list-type: atomic
                     default:
                     - openid
@@ -407,7 +407,7 @@ spec:
                           minLength: 1
                           maxLength: 256
                         description: Audiences (aud) of bearer tokens that are accepted besides clientID.
-                        maxItems: 8
+                        maxItems: 64
                         x-kubernetes-list-type: atomic
                       clientIDs:
                         type: array
@@ -417,7 +417,7 @@ spec:
                           maxLength: 256
                         description: 'Clients whose tokens are accepted besides those of clientID: a token must name one in
                           aud or, if it has no aud, in client_id. The first is the public client of the openstack command.'
-                        maxItems: 8
+                        maxItems: 64
                         x-kubernetes-list-type: atomic
                       maxTokenAgeSeconds:
                         type: integer
@@ -449,7 +449,7 @@ spec:
                           minLength: 1
                           maxLength: 256
                         description: Audiences (aud) of bearer tokens that are accepted besides clientID.
-                        maxItems: 8
+                        maxItems: 64
                         x-kubernetes-list-type: atomic
                       clientIDs:
                         type: array
@@ -459,7 +459,7 @@ spec:
                           maxLength: 256
                         description: 'Clients whose tokens are accepted besides those of clientID: a token must name one in
                           aud or, if it has no aud, in client_id. The first is the public client of the openstack command.'
-                        maxItems: 8
+                        maxItems: 64
                         x-kubernetes-list-type: atomic
                       useIDToken:
                         type: boolean
@@ -630,7 +630,7 @@ spec:
                       pattern: ^[A-Za-z0-9_]+$
                     description: Assertion attributes passed on to Keystone as MELLON-<attribute>. An ExternalKeystone receives
                       every attribute as MELLON_<attribute>, and a list here limits the ones that rules may use.
-                    maxItems: 32
+                    maxItems: 128
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
                     - rule: self.all(name, !name.matches('[:/.]'))
@@ -643,7 +643,7 @@ spec:
                     description: Further attributes to pass on. Each key is a plain name, which arrives as MELLON-<name>;
                       its value is the attribute's Name in the assertion, such as a URI. An ExternalKeystone receives it as
                       MELLON_<name>.
-                    maxProperties: 32
+                    maxProperties: 128
                     example:
                       username: urn:oid:0.9.2342.19200300.100.1.1
                   sessionSeconds:
@@ -790,13 +790,13 @@ spec:
                                     required:
                                     - name
                                   description: Roles of the user there.
-                                  maxItems: 16
+                                  maxItems: 64
                                   x-kubernetes-list-type: atomic
                               required:
                               - name
                             description: Projects of the user. With roles here, mappingSchemaVersion defaults to 3.0, so that
                               a login removes the roles that it no longer grants.
-                            maxItems: 16
+                            maxItems: 1000
                             x-kubernetes-list-type: atomic
                           projectsJSON:
                             type: string
@@ -818,7 +818,7 @@ spec:
                                 maxLength: 64
                       description: What a matched user maps to.
                       minItems: 1
-                      maxItems: 16
+                      maxItems: 1000
                       x-kubernetes-list-type: atomic
                     remote:
                       type: array
@@ -840,41 +840,41 @@ spec:
                             items:
                               type: string
                             description: Matches when one of these is asserted.
-                            maxItems: 1000
+                            maxItems: 10000
                             x-kubernetes-list-type: atomic
                           notAnyOf:
                             type: array
                             items:
                               type: string
                             description: Matches when none of these is asserted.
-                            maxItems: 1000
+                            maxItems: 10000
                             x-kubernetes-list-type: atomic
                           blacklist:
                             type: array
                             items:
                               type: string
                             description: Values to remove.
-                            maxItems: 1000
+                            maxItems: 10000
                             x-kubernetes-list-type: atomic
                           whitelist:
                             type: array
                             items:
                               type: string
                             description: The only values to keep.
-                            maxItems: 1000
+                            maxItems: 10000
                             x-kubernetes-list-type: atomic
                         required:
                         - type
                       description: Conditions, all of which must hold.
                       minItems: 1
-                      maxItems: 16
+                      maxItems: 64
                       x-kubernetes-list-type: atomic
                   required:
                   - local
                   - remote
                 description: 'Keystone mapping rules of a federation backend. A rule can name any user and group: anyone who
                   can edit this field controls who can log in.'
-                maxItems: 32
+                maxItems: 1000
                 x-kubernetes-list-type: atomic
               mappingSchemaVersion:
                 type: string
@@ -936,7 +936,7 @@ spec:
                         - rule: has(self.project) != (has(self.domain) && self.domain)
                           message: exactly one of project or domain must be set
                       description: Roles of the group's members.
-                      maxItems: 32
+                      maxItems: 256
                       x-kubernetes-list-type: atomic
                     extraRoleAssignments:
                       type: array
@@ -983,13 +983,13 @@ spec:
                         required:
                         - role
                       description: Further roles, which may be inherited, domain-specific, or on another domain or the system.
-                      maxItems: 1000
+                      maxItems: 3000
                       x-kubernetes-list-type: atomic
                   required:
                   - name
                 description: Groups of this domain and their roles. For LDAP they are groups of the directory, and are never
                   created. For OIDC and SAML they are local groups that mapping rules target, and are created if missing.
-                maxItems: 1000
+                maxItems: 3000
                 x-kubernetes-list-type: atomic
               roleOwnership:
                 type: string
@@ -1004,7 +1004,7 @@ spec:
                   type: string
                 description: Further options of the [ldap] section by their bare name. Options that a typed field renders
                   are refused.
-                maxProperties: 32
+                maxProperties: 128
                 x-kubernetes-validations:
                 - rule: self.all(k, k.size() <= 256 && self[k].size() <= 1024)
                   message: an option name may have at most 256 characters, a value at most 1024

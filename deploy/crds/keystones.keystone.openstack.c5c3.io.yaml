@@ -656,7 +656,7 @@ spec:
                     items:
                       type: string
                     description: Dashboards that may receive a token by websso, each a URL.
-                    maxItems: 8
+                    maxItems: 64
               gateway:
                 type: object
                 description: An HTTPRoute for the API. Its host name is the default public endpoint.

@@ -99,7 +99,7 @@ spec:
                   pattern: ^\*$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 description: 'Other namespaces whose clients may be granted access, or "*" for all. Default: none. A list
                   without "*" also revokes the grants that were made in Pocket-ID to any other client.'
-                maxItems: 512
+                maxItems: 2048
                 x-kubernetes-list-type: atomic
               instanceSelector:
                 type: object

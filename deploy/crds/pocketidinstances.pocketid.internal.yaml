@@ -226,7 +226,7 @@ spec:
                   maxLength: 63
                   pattern: ^\*$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 description: 'Other namespaces that may use the instance, or "*" for all. Default: those in adminNamespaces.'
-                maxItems: 512
+                maxItems: 2048
                 x-kubernetes-list-type: atomic
               adminNamespaces:
                 type: array
@@ -238,7 +238,7 @@ spec:
                 description: 'Other namespaces that may create administrators, adopt existing objects, and grant groups access
                   to clients in other namespaces. Anyone who can write PocketIDUsers there has full control of the server.
                   Default: none.'
-                maxItems: 512
+                maxItems: 2048
                 x-kubernetes-list-type: atomic
               OIDCClientRotation:
                 type: object

@@ -331,7 +331,7 @@ spec:
                     fieldPath: .namespace
                 description: Restricts the client to members of these groups, and of those that list it. [] opens it to all
                   users while no group lists it. Omitting the field never opens a restricted client.
-                maxItems: 256
+                maxItems: 1024
                 x-kubernetes-list-type: atomic
               apiAccess:
                 type: array

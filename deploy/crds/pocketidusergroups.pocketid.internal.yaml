@@ -96,7 +96,7 @@ spec:
                       required:
                       - name
                     description: PocketIDUsers.
-                    maxItems: 1024
+                    maxItems: 10000
                     x-kubernetes-list-type: atomic
                   usernames:
                     type: array
@@ -105,7 +105,7 @@ spec:
                       minLength: 1
                       maxLength: 255
                     description: Exact user names in Pocket-ID.
-                    maxItems: 1024
+                    maxItems: 10000
                     x-kubernetes-list-type: atomic
                   userIDs:
                     type: array
@@ -114,7 +114,7 @@ spec:
                       minLength: 1
                       maxLength: 255
                     description: IDs of users in Pocket-ID.
-                    maxItems: 1024
+                    maxItems: 10000
                     x-kubernetes-list-type: atomic
               allowedOIDCClients:
                 type: array
@@ -137,7 +137,7 @@ spec:
                   required:
                   - name
                 description: PocketIDOIDCClients that the group may use, in addition to those that reference the group.
-                maxItems: 256
+                maxItems: 2048
                 x-kubernetes-list-type: atomic
               instanceSelector:
                 type: object

@@ -44,7 +44,7 @@ class CephPool(Model):
     networks: tuple[Network, ...] = field(
         doc="The IPv4 CIDRs of the monitors and OSDs, for the NetworkPolicy. With Rook, the pod and service networks.",
         min_items=1,
-        max_items=16,
+        max_items=64,
         example=["10.244.0.0/16"],
     )
     cluster_name: str = field(

@@ -248,7 +248,7 @@ class Spec(Model):
             "Keystone mapping rules of a federation backend. A rule can name any user and group:"
             " anyone who can edit this field controls who can log in."
         ),
-        max_items=32,
+        max_items=1000,
         list_type="atomic",
     )
     mapping_schema_version: Literal["1.0", "2.0", "3.0"] | None = field(
@@ -273,7 +273,7 @@ class Spec(Model):
     extra_options: dict[str, str] | None = field(
         None,
         doc="Further options of the [ldap] section by their bare name. Options that a typed field renders are refused.",
-        max_properties=32,
+        max_properties=128,
         example={"page_size": "1000"},
         rules=(
             Rule(

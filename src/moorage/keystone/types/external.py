@@ -114,7 +114,7 @@ class Spec(Model):
         doc="The cloud's current [auth] methods, in their order. The generated keystone.conf then sets that option,"
         " with the federation protocols appended. When unset, it only names the methods for you to append.",
         min_items=1,
-        max_items=16,
+        max_items=64,
         list_type="atomic",
         example=["password", "token", "application_credential"],
     )

@@ -16,8 +16,8 @@ _AUDIENCE: Final[Any] = field(doc="A value of the aud claim.", min_length=1, max
 _CLIENT_ID: Final[Any] = field(doc="ID of a client at the provider.", min_length=1, max_length=256)
 _ATTRIBUTE: Final[Any] = field(doc="Name of an assertion attribute.", pattern=r"^[A-Za-z0-9_]+$", max_length=128)
 _SHARED: Final = " All OIDC backends of a Keystone share it: a change is held back until they agree."
-MAX_GROUPS: Final = 1000
-MAX_VALUES: Final = 1000
+MAX_GROUPS: Final = 3000
+MAX_VALUES: Final = 10_000
 """Most values in one condition of a mapping rule."""
 DEFAULT_SCOPES: Final = ("openid", "email", "profile")
 SESSION_SECONDS: Final = 300
@@ -81,7 +81,7 @@ def _empty_user_id() -> Any:
 
 def _audiences() -> Any:
     doc = "Audiences (aud) of bearer tokens that are accepted besides clientID."
-    return field(None, doc=doc, max_items=8, list_type="atomic")
+    return field(None, doc=doc, max_items=64, list_type="atomic")
 
 
 def _client_ids() -> Any:
@@ -89,7 +89,7 @@ def _client_ids() -> Any:
         "Clients whose tokens are accepted besides those of clientID: a token must name one in aud or, if it has no"
         " aud, in client_id. The first is the public client of the openstack command."
     )
-    return field(None, alias="clientIDs", doc=doc, max_items=8, list_type="atomic")
+    return field(None, alias="clientIDs", doc=doc, max_items=64, list_type="atomic")
 
 
 class OidcEndpoints(Model):
@@ -192,7 +192,7 @@ class Oidc(Model):
         " Leave it unset for an ExternalKeystone, which always uses OIDC-iss.",
         max_length=128,
     )
-    scopes: tuple[str, ...] = field(DEFAULT_SCOPES, doc="Scopes requested at login.", max_items=16, list_type="atomic")
+    scopes: tuple[str, ...] = field(DEFAULT_SCOPES, doc="Scopes requested at login.", max_items=64, list_type="atomic")
     response_type: str = field("code", doc="OIDC response type.", max_length=64)
     pkce_method: Literal["S256", "none"] | None = field(
         None, doc="PKCE method of browser logins; S256 when unset. Use none only if the provider rejects PKCE."
@@ -350,7 +350,7 @@ class Saml(Model):
         None,
         doc="Assertion attributes passed on to Keystone as MELLON-<attribute>. An ExternalKeystone receives every"
         " attribute as MELLON_<attribute>, and a list here limits the ones that rules may use.",
-        max_items=32,
+        max_items=128,
         list_type="atomic",
         rules=(
             Rule(
@@ -364,7 +364,7 @@ class Saml(Model):
         None,
         doc="Further attributes to pass on. Each key is a plain name, which arrives as MELLON-<name>; its value is the"
         " attribute's Name in the assertion, such as a URI. An ExternalKeystone receives it as MELLON_<name>.",
-        max_properties=32,
+        max_properties=128,
         example={"username": "urn:oid:0.9.2342.19200300.100.1.1"},
     )
     session_seconds: int | None = _session_seconds()
@@ -429,7 +429,7 @@ class MappingProject(Model):
         None, doc="Domain of the project. It needs mapping schema 2.0 or later, which is then the default."
     )
     roles: tuple[MappingRole, ...] | None = field(
-        None, doc="Roles of the user there.", max_items=16, list_type="atomic"
+        None, doc="Roles of the user there.", max_items=64, list_type="atomic"
     )
 
 
@@ -446,7 +446,7 @@ class MappingLocal(Model):
         None,
         doc="Projects of the user. With roles here, mappingSchemaVersion defaults to 3.0, so that a login removes"
         " the roles that it no longer grants.",
-        max_items=16,
+        max_items=1000,
         list_type="atomic",
     )
     projects_json: str | None = field(
@@ -490,10 +490,10 @@ class MappingRule(Model):
     """A Keystone mapping rule."""
 
     local: tuple[MappingLocal, ...] = field(
-        doc="What a matched user maps to.", min_items=1, max_items=16, list_type="atomic"
+        doc="What a matched user maps to.", min_items=1, max_items=1000, list_type="atomic"
     )
     remote: tuple[MappingRemote, ...] = field(
-        doc="Conditions, all of which must hold.", min_items=1, max_items=16, list_type="atomic"
+        doc="Conditions, all of which must hold.", min_items=1, max_items=64, list_type="atomic"
     )
 
 
@@ -539,11 +539,11 @@ class FederationGroup(Model):
     name: str = field(doc="Name of the group.", min_length=1, max_length=128)
     description: str | None = field(None, doc="Description, set at creation. Not allowed for LDAP.", max_length=1024)
     role_assignments: tuple[RoleAssignment, ...] | None = field(
-        None, doc="Roles of the group's members.", max_items=32, list_type="atomic"
+        None, doc="Roles of the group's members.", max_items=256, list_type="atomic"
     )
     extra_role_assignments: tuple[ExtraRoleAssignment, ...] | None = field(
         None,
         doc="Further roles, which may be inherited, domain-specific, or on another domain or the system.",
-        max_items=1000,
+        max_items=3000,
         list_type="atomic",
     )

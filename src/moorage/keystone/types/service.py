@@ -150,7 +150,7 @@ class Federation(Model):
         None, doc="Resources of the federation sidecar. Default: requests 25m and 64Mi, limits 1 and 256Mi."
     )
     trusted_dashboards: tuple[str, ...] | None = field(
-        None, doc="Dashboards that may receive a token by websso, each a URL.", max_items=8
+        None, doc="Dashboards that may receive a token by websso, each a URL.", max_items=64
     )
 
 

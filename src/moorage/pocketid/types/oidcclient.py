@@ -199,7 +199,7 @@ class Spec(Model):
         None,
         doc="Restricts the client to members of these groups, and of those that list it. [] opens it to all users"
         " while no group lists it. Omitting the field never opens a restricted client.",
-        max_items=256,
+        max_items=1024,
         list_type="atomic",
     )
     api_access: tuple[ApiAccess, ...] | None = field(

@@ -61,7 +61,7 @@ def namespace_name(doc: str) -> Any:
 
 
 def namespaces(doc: str) -> Any:
-    return field(None, doc=doc, max_items=512, list_type="set")
+    return field(None, doc=doc, max_items=2048, list_type="set")
 
 
 def reads(*fields: str) -> str:

@@ -30,18 +30,21 @@ CLIENT_FINALIZER: Final = f"{GROUP}/oidc-client-finalizer"
 """Held while a PocketIDOIDCClient names the group."""
 CLIENT_NOT_FOUND: Final = "ClientNotFound"
 """The reason of a group that is complete, except that a listed client does not resolve."""
+MAX_MEMBERS: Final = 10_000
 _WORD: Final[Any] = field(doc="A name or an id.", min_length=1, max_length=255)
 
 
 class Members(Model):
     """Group members. Members added by other means are kept."""
 
-    user_refs: tuple[ObjectName, ...] | None = field(None, doc="PocketIDUsers.", max_items=1024, list_type="atomic")
+    user_refs: tuple[ObjectName, ...] | None = field(
+        None, doc="PocketIDUsers.", max_items=MAX_MEMBERS, list_type="atomic"
+    )
     usernames: tuple[Annotated[str, _WORD], ...] | None = field(
-        None, doc="Exact user names in Pocket-ID.", max_items=1024, list_type="atomic"
+        None, doc="Exact user names in Pocket-ID.", max_items=MAX_MEMBERS, list_type="atomic"
     )
     user_ids: tuple[Annotated[str, _WORD], ...] | None = field(
-        None, alias="userIDs", doc="IDs of users in Pocket-ID.", max_items=1024, list_type="atomic"
+        None, alias="userIDs", doc="IDs of users in Pocket-ID.", max_items=MAX_MEMBERS, list_type="atomic"
     )
 
 
@@ -65,7 +68,7 @@ class Spec(Model):
         None,
         alias="allowedOIDCClients",
         doc="PocketIDOIDCClients that the group may use, in addition to those that reference the group.",
-        max_items=256,
+        max_items=2048,
         list_type="atomic",
     )
     instance_selector: LabelSelector | None = selector_field()
