@@ -289,7 +289,7 @@ class ExistingCloud:
         self.clouds_yaml.write_text(yaml.safe_dump({"clouds": {CLOUD: entry}}))
 
 
-def _migrated_data(packages: Path | None) -> Path:
+def migrated_data(packages: Path | None) -> Path:
     """MariaDB's data directory after db_sync and bootstrap. It is built once for each Keystone and MariaDB."""
     bootstrap = ["bootstrap", "--bootstrap-password", PASSWORD, "--bootstrap-region-id", REGION]
     for interface in ("public", "internal"):
@@ -324,10 +324,12 @@ def existing_cloud(
     authority: Authority | None = None,
     domain_configurations_from_database: bool = False,
     start: bool = True,
+    data: Path | None = None,
 ) -> Iterator[ExistingCloud]:
     """Serve a new cloud from `folder`. `release` is Keystone's major version, and `prefix` may be empty.
 
     With `start=False`, Keystone and Apache wait for `start()`, so that files can be installed without a restart.
+    `data` is a MariaDB data directory to copy instead of that of an empty cloud.
     """
     [pinned] = (candidate for candidate in RELEASES if candidate.keystone.startswith(f"{release}."))
     packages = None if pinned is RELEASES[-1] else pinned.keystone_packages()
@@ -336,7 +338,7 @@ def existing_cloud(
         folder, free_port(), prefix, database, free_port(), packages, authority, domain_configurations_from_database
     )
     cloud._write_files()
-    shutil.copytree(_migrated_data(packages), database.data)
+    shutil.copytree(data or migrated_data(packages), database.data)
     database.temporary.mkdir()
     memcached = [program(Path("/usr/bin/memcached"), "memcached"), "--listen=127.0.0.1", "--user=nobody"]
     memcached += [f"--port={cloud.memcached_port}"]
