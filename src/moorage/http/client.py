@@ -53,6 +53,7 @@ class Call:
         target: the percent-encoded path and query, relative to the server's URL.
         body: encoded JSON.
         read_only: exempts a POST that changes nothing important, such as a login, from the leadership fence.
+        response_limit: replaces RESPONSE_LIMIT, for a list that the server cannot page.
     """
 
     method: str
@@ -60,6 +61,7 @@ class Call:
     headers: Sequence[tuple[str, str]] = field(default=(), repr=False)
     body: bytes | None = field(default=None, repr=False)
     read_only: bool = False
+    response_limit: int | None = None
 
     @property
     def is_write(self) -> bool:
@@ -156,7 +158,7 @@ class Server:
             timeout=exact_timeout(timeout, _CONNECT_TIMEOUT),
             fence=self._fence if call.is_write else None,
         ) as response:
-            return await read_response(response, RESPONSE_LIMIT)
+            return await read_response(response, call.response_limit or RESPONSE_LIMIT)
 
     async def close(self) -> None:
         await self._endpoint.aclose()

@@ -38,6 +38,8 @@ class Federated:
     schemas: set[str] = field(default_factory=lambda: {"1.0", "2.0", "3.0"})
     users: dict[str, Item] = field(default_factory=dict)
     user_assignments: list[Item] = field(default_factory=list)
+    cacheable_assignments: int | None = None
+    """A longer list fails, as one does that is too large for memcached."""
     protocols: dict[tuple[str, str], Item] = field(default_factory=dict)
     groups: dict[str, Item] = field(default_factory=dict)
     roles: dict[str, Item] = field(default_factory=dict)
@@ -336,22 +338,17 @@ class Federated:
     # --- assignments
 
     async def _list_grants(self, request: web.Request) -> web.Response:
-        desired = {"group.id": 2, "role.id": 3}
-        found = [] if request.query else [*self.user_assignments]
+        query = dict(request.query)
+        if query.get("scope.system") != "all":  # Keystone ignores any other value
+            query.pop("scope.system", None)
+
+        listed = [*self.user_assignments]
         for item in sorted(self.grants):
-            if any(name in request.query and request.query[name] != item[place] for name, place in desired.items()):
+            if query.get("group.id") not in (None, item[2]):
                 continue
             kind = item[0].split()[0].removesuffix("s")
             inherited = {"OS-INHERIT:inherited_to": "projects"} if item[0].endswith("inherited") else {}
-            scope = request.query.get(f"scope.{kind}.id")
-            other = request.query.get("scope.domain.id", request.query.get("scope.project.id"))
-            if "include_subtree" in request.query and kind == "project":
-                below = self.projects[item[1]]["domain_id"] == other or item[1] == other
-            else:
-                below = other is None or scope == item[1]
-            if not below:
-                continue
-            found.append(
+            listed.append(
                 {
                     "scope": {kind: {"all": True} if kind == "system" else {"id": item[1]}, **inherited},
                     "group": {"id": item[2]},
@@ -359,6 +356,10 @@ class Federated:
                     "links": {},
                 }
             )
+
+        found = [item for item in listed if _matches(item, query)]
+        if self.cacheable_assignments is not None and len(found) > self.cacheable_assignments:
+            return web.Response(status=500, text="Internal Server Error")
         return web.json_response({"role_assignments": found, "links": {"next": None}})
 
     def _grant_of(self, request: web.Request) -> tuple[tuple[str, str, str, str], web.Response | None]:
@@ -407,3 +408,10 @@ def _filtered(table: dict[str, Item], request: web.Request, *names: str) -> list
 def _shown(protocol: Item) -> Item:
     """Keystone omits the remote ID attribute when it returns a single protocol."""
     return {name: value for name, value in protocol.items() if name != "remote_id_attribute"}
+
+
+def _matches(assignment: Item, query: dict[str, str]) -> bool:
+    ids = {f"{kind}.id": assignment.get(kind, {}).get("id") for kind in ("user", "group", "role")}
+    ids |= {f"scope.{kind}.id": assignment["scope"].get(kind, {}).get("id") for kind in ("project", "domain")}
+    ids["scope.system"] = "all" if "system" in assignment["scope"] else None
+    return all(query.get(name, id) == id for name, id in ids.items())

@@ -22,10 +22,10 @@ UNREACHABLE_URL = "ldap://firewalled.test"
 BRANCH_USER = "branch"
 
 
-def users_with(ldap):
+def users_with(ldap, more=()):
     """Return the names that these `[ldap]` options find."""
     users = [USER, BRANCH_USER] if ldap.get("query_scope") == "sub" else [USER]
-    return [name for name in users if f"(!(uid={name}))" not in ldap.get("user_filter", "")]
+    return [name for name in (*users, *more) if f"(!(uid={name}))" not in ldap.get("user_filter", "")]
 
 
 def finds_group(ldap, name):
@@ -48,6 +48,9 @@ class StubCloud(StubKeystone):
     failed_binds: int = 0
     memberships: tuple = ()
     lists_groups: bool = False
+    more_users: tuple = ()
+    size_limit: int = 500
+    """The directory refuses a search that finds more users."""
     redirect: str = ""
     via_redirect_uri: bool = False
     has_lua: bool = True
@@ -156,9 +159,14 @@ class StubCloud(StubKeystone):
                     "name": name,
                     "enabled": self.enabled,
                 }
-                for name in users_with(ldap)
+                for name in users_with(ldap, self.more_users)
             ]
-        return web.json_response({"users": [u for u in users if request.query.get("name") in (None, u["name"])]})
+
+        name, prefix = request.query.get("name"), request.query.get("name__istartswith", "")
+        users = [user for user in users if name in (None, user["name"]) and user["name"].startswith(prefix)]
+        if ldap is not None and len(users) > self.size_limit:
+            return error(500, "Number of User/Group entities returned by LDAP exceeded size limit.")
+        return web.json_response({"users": users})
 
     async def _members(self, request):
         domain = self.federated.groups.get(request.match_info["id"], {}).get("domain_id")

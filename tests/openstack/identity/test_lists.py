@@ -71,3 +71,22 @@ async def test_roles_that_cannot_be_listed_are_found_by_name(server, client):
         with pytest.raises(IncompleteList, match="list_limit"):
             await client.access.roles()
         assert await client.access.roles({"bulk-999", "absent"}) == {"bulk-999": expected["bulk-999"]}
+
+
+async def test_more_than_a_thousand_federated_users_are_listed(server, client):
+    provider = "/OS-FEDERATION/identity_providers/uni"
+    rules = [{"remote": [{"type": "sub"}], "local": [{"user": {"name": "{0}"}}]}]
+    await client.call("PUT", provider, body={"identity_provider": {"domain_id": "default"}})
+    await client.call("PUT", "/OS-FEDERATION/mappings/uni", body={"mapping": {"rules": rules}})
+    await client.call("PUT", f"{provider}/protocols/openid", body={"protocol": {"mapping_id": "uni"}})
+
+    ids = [(uuid.uuid4().hex,) for _ in range(1050)]
+    with contextlib.closing(sqlite3.connect(server.folder / "state" / "keystone.db")) as database, database:
+        database.executemany("INSERT INTO user (id, extra, enabled, domain_id) VALUES (?, '{}', 1, 'default')", ids)
+        database.execute(
+            "INSERT INTO federated_user (user_id, idp_id, protocol_id, unique_id, display_name)"
+            " SELECT id, 'uni', 'openid', id, id FROM user WHERE id NOT IN (SELECT user_id FROM local_user)"
+        )
+
+    listed = await client.pages("/users", "users", {"idp_id": "uni", "domain_id": "default"})
+    assert {(user["id"],) for user in listed} == set(ids)

@@ -173,7 +173,8 @@ def explanation(state: State) -> tuple[str, str]:
 
     reason, message = _from_conditions(state)
     if health.is_failing and health.message not in message:
-        return reason, f"{health.reason}: {health.message}; {message}"
+        cause = health.message if health.reason == reason else f"{health.reason}: {health.message}"
+        return reason, f"{cause}; {message}"
     return reason, message
 
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from openstack.config.cloud_region import CloudRegion
 
@@ -12,24 +11,10 @@ from moorage.core.meta import JsonObject
 from moorage.openstack.cloud_session import CloudSession, json_of
 from moorage.openstack.clouds import ca_file
 from moorage.openstack.identity.errors import InvalidResponse, Unreachable, error_of
-from moorage.openstack.identity.requests import PAGE_LIMIT, next_query
+from moorage.openstack.identity.paging import Listing, read_list
 
-_PAGE_SIZE: Final = "5000"
-"""Keystone lowers this to its `max_db_limit`."""
-_PAGINATED: Final = frozenset({"/domains", "/users"})
-"""Lists that Keystone silently cuts at `max_db_limit` unless the request has a `limit`."""
 _ANONYMOUS_TIMEOUT: Final = 20
 _UNKNOWN_PROTOCOL: Final = "/OS-FEDERATION/identity_providers/moorage-check/protocols/moorage-check/auth"
-
-
-@dataclass(frozen=True, slots=True)
-class Listing:
-    items: list[JsonObject]
-    is_complete: bool
-
-    @property
-    def truncation(self) -> str:
-        return f"Keystone returned only {len(self.items)}; raise list_limit or max_db_limit in keystone.conf"
 
 
 class Api(CloudSession):
@@ -45,27 +30,7 @@ class Api(CloudSession):
 
     def read_list(self, path: str, collection: str, query: Mapping[str, str] | None = None) -> Listing:
         """Read as much of a list as Keystone returns."""
-        query = dict(query or {})
-        if path not in _PAGINATED:
-            page = self.get(path, query)
-            if not page.get("truncated") and next_query(page) is None:
-                return Listing(_items(path, page, collection), True)
-
-        query["limit"] = _PAGE_SIZE  # overrides list_limit where the release allows it
-        found: dict[Any, JsonObject] = {}
-        for _ in range(PAGE_LIMIT):
-            page = self.get(path, query)
-            before = len(found)
-            found |= {item.get("id", repr(item)): item for item in _items(path, page, collection)}
-
-            following = next_query(page)
-            if following is None:
-                return Listing([*found.values()], not page.get("truncated"))
-            if len(found) == before:  # this list ignores `marker`
-                break
-            query = following
-
-        return Listing([*found.values()], False)
+        return read_list(self.get, path, collection, query or {})
 
     def call(
         self, method: str, path: str, *, query: Mapping[str, str] | None = None, body: JsonObject | None = None
@@ -121,10 +86,3 @@ class Api(CloudSession):
 
     def _unreachable(self, request: str, why: str) -> Unreachable:
         return Unreachable(request, why)
-
-
-def _items(path: str, page: JsonObject, collection: str) -> list[JsonObject]:
-    items = page.get(collection)
-    if not isinstance(items, list) or not all(isinstance(item, dict) for item in items):
-        raise InvalidResponse(f"GET {path}", f"the response contains no {collection}")
-    return items

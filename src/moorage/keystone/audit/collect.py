@@ -15,6 +15,7 @@ from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.direct_roles import direct_role, role_holders, user_queries
 from moorage.openstack.audit.findings import Gap
+from moorage.openstack.identity.all_assignments import ASSIGNMENTS, may_be_too_long, merged, read_scope_queries
 from moorage.openstack.identity.directory import enabled_is_text, is_mapped_id
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
@@ -30,6 +31,7 @@ MAX_ADMIN_GROUPS: Final = 20
 MAX_ADMINISTRATORS: Final = 50
 MAX_TRUSTS: Final = 100
 MAX_FEDERATED_USERS: Final = 100
+_MANY_ASSIGNMENTS: Final = 1000
 _MAX_UNREACHABLE: Final = 5
 """Consecutive requests without a response. A broken directory drops some connections, but not all."""
 _DIRECTORY_FAILS: Final = "a directory fails, and more requests could lock its bind account or block Keystone"
@@ -262,16 +264,46 @@ class _Reader:
         Keystone looks names up in the directories. If one is broken, the list without names still works.
         """
         self._progress("reading role assignments, which can take minutes on a large cloud")
-        gaps = len(self.snapshot.gaps)
-        for what, query in (("names in role assignments", {"include_names": "true"}), ("role assignments", {})):
-            if query and (self.snapshot.silent_directories or self.snapshot.lookup_timed_out):
-                self.snapshot.gaps.append(Gap("failed", what, _DIRECTORY_FAILS))
-                continue
+        snapshot = self.snapshot
+        gaps = len(snapshot.gaps)
+        is_split = False
+
+        with self._reading(what := "role assignments"):
+            try:
+                snapshot.assignments = self._list(what, ASSIGNMENTS, "role_assignments")
+            except IdentityError as error:
+                if not may_be_too_long(error):
+                    raise
+                is_split = True
+                snapshot.assignments = self._assignments_by_scope(what, {})
+        if not snapshot.assignments and len(snapshot.gaps) > gaps:
+            return
+
+        what = "names in role assignments"
+        if snapshot.silent_directories or snapshot.lookup_timed_out:
+            snapshot.gaps.append(Gap("failed", what, _DIRECTORY_FAILS))
+        else:
             with self._reading(what):
-                self.snapshot.assignments = self._list(what, "/role_assignments", "role_assignments", query)
-                is_filtered = self._api.access.domain_scoped  # Keystone silently omits the other scopes
-                self.snapshot.has_all_assignments = len(self.snapshot.gaps) == gaps and not is_filtered
-                return
+                snapshot.assignments = self._named_assignments(what, is_split=is_split)
+
+        is_filtered = self._api.access.domain_scoped  # Keystone silently omits the other scopes
+        snapshot.has_all_assignments = len(snapshot.gaps) == gaps and not is_filtered
+
+    def _named_assignments(self, what: str, *, is_split: bool) -> list[JsonObject]:
+        """A failed list is tried in parts only if it is long, because a directory may have refused the bind."""
+        query = {"include_names": "true"}
+        if not is_split:
+            try:
+                return self._list(what, ASSIGNMENTS, "role_assignments", query)
+            except IdentityError as error:
+                is_long = len(self.snapshot.assignments) > _MANY_ASSIGNMENTS
+                if not is_long or not may_be_too_long(error) or self.snapshot.failed_directories:
+                    raise
+        return self._assignments_by_scope(what, query)
+
+    def _assignments_by_scope(self, what: str, query: dict[str, str]) -> list[JsonObject]:
+        scopes = self._counted(f"{what} by project", read_scope_queries(self._api.get))
+        return merged(self._list(what, ASSIGNMENTS, "role_assignments", scope | query) for scope in scopes)
 
     def read_administrators(self) -> None:
         snapshot = self.snapshot

@@ -9,10 +9,11 @@ from keystoneauth1.exceptions import ClientException
 
 from moorage.core.errors import MoorageError, RefusedError
 from moorage.core.meta import JsonObject
-from moorage.keystone.audit.api import Api, Listing
+from moorage.keystone.audit.api import Api
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.cloud_errors import translate
 from moorage.openstack.identity.errors import Forbidden, IdentityError
+from moorage.openstack.identity.paging import Listing
 from moorage.openstack.identity.requests import member, quoted
 
 

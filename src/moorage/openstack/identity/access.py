@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import shlex
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
@@ -10,9 +11,12 @@ from uuid import uuid4
 
 from moorage.core.meta import JsonObject
 
+from .all_assignments import ASSIGNMENTS, may_be_too_long, merged, scope_queries
 from .directory import is_mapped_id
-from .errors import IncompleteList, NotFound
+from .errors import IdentityError, IncompleteList, NotFound
 from .requests import Caller, member, quoted
+
+_SCOPES_AT_ONCE: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,42 +110,30 @@ class Access:
 
     # --- assignments
 
-    async def grants_of(self, group: str) -> frozenset[Grant]:
-        return await self._grants({"group.id": group})
-
-    async def grants_on(self, scope: Scope) -> frozenset[Grant]:
-        return await self._grants({"scope.system" if scope == SYSTEM else f"scope.{scope.kind}.id": scope.id})
-
-    async def grants_below(self, domain: str) -> frozenset[Grant]:
-        """Return the grants on all projects of a domain, but not on the domain itself.
-
-        Keystone stores a domain as the root of its project tree.
-        """
-        return await self._grants({"scope.project.id": domain, "include_subtree": "true"})
-
-    async def grants_with(self, role: str) -> tuple[frozenset[Grant], int]:
-        """Return a role's group grants and its total number of assignments, including those of users."""
-        found = await self._caller.pages("/role_assignments", "role_assignments", {"role.id": role})
-        return frozenset(grant for grant in map(grant_in, found) if grant), len(found)
+    async def grants_of(self, group: str, *, bypass_cache: bool = False) -> frozenset[Grant]:
+        found = await self._assignments({"group.id": group} | (_uncached() if bypass_cache else {}))
+        return frozenset(grant for grant in map(grant_in, found) if grant)
 
     async def assignments(self) -> list[JsonObject]:
         """Return all assignments of users and groups."""
-        found = await self._caller.pages("/role_assignments", "role_assignments", {})
-        known = [item for item in found if "system" in item["scope"]]
-        return [*found, *(item for item in await self.system_assignments() if item not in known)]
+        try:
+            found = await self._assignments({})
+            on_system = [item for item in await self._assignments(_uncached()) if "system" in item["scope"]]
+            return merged([found, on_system])
+        except IdentityError as error:
+            if not may_be_too_long(error):
+                raise
 
-    async def system_assignments(self) -> list[JsonObject]:
-        """List the role assignments on the system, bypassing Keystone's cache.
+        domains = await self._caller.pages("/domains", "domains", {})
+        queries = scope_queries(domains, await self._caller.pages("/projects", "projects", {}))
 
-        Keystone 25 keeps its cached lists after a system grant. Any value of `scope.system` means "all", so a random
-        one gets an uncached list.
-        """
-        found = await self._caller.pages("/role_assignments", "role_assignments", {"scope.system": uuid4().hex})
-        return [item for item in found if "system" in item["scope"]]
+        lists: list[list[JsonObject]] = []
+        for start in range(0, len(queries), _SCOPES_AT_ONCE):
+            lists += await asyncio.gather(*map(self._assignments, queries[start : start + _SCOPES_AT_ONCE]))
+        return merged(lists)
 
-    async def _grants(self, query: dict[str, str]) -> frozenset[Grant]:
-        found = await self._caller.pages("/role_assignments", "role_assignments", query)
-        return frozenset(grant for grant in map(grant_in, found) if grant)
+    async def _assignments(self, query: dict[str, str]) -> list[JsonObject]:
+        return await self._caller.pages(ASSIGNMENTS, "role_assignments", query)
 
     async def grant(self, desired: Grant) -> None:
         """Grant a role idempotently. Raises NotFound if the group, role or scope does not exist."""
@@ -150,6 +142,14 @@ class Access:
     async def revoke(self, unwanted: Grant) -> None:
         """Revoke a role. Raises NotFound if it is not granted."""
         await self._caller.call("DELETE", unwanted.path)
+
+
+def _uncached() -> dict[str, str]:
+    """Return a filter that bypasses Keystone's cache, whose lists Keystone 25 keeps after a grant on the system.
+
+    Keystone ignores any value of `scope.system` but "all", except in the key of its cache.
+    """
+    return {"scope.system": uuid4().hex}
 
 
 def grant_in(item: JsonObject) -> Grant | None:

@@ -82,17 +82,23 @@ class Directory:
         """Delete a domain's configuration. Raises NotFound if there is none."""
         await self._caller.call("DELETE", _config_path(domain))
 
-    async def users(self, domain: str, name: str = "") -> list[User]:
-        """Return the users with this name, or a sample of all users.
+    async def users(self, domain: str, name: str) -> list[User]:
+        """Return the users with this name."""
+        return _users(await self._caller.call("GET", "/users", params=[("domain_id", domain), ("name", name)]))
+
+    async def sample(self, domain: str, *, prefix: str = "", only_enabled: bool = False) -> list[User]:
+        """Return some of the users whose names start with `prefix`. Keystone reads them all from a directory.
 
         The sample also includes directory users who logged in earlier, even if the directory is no longer configured.
-        """
-        params = [("domain_id", domain), ("name", name) if name else ("limit", str(_SAMPLE))]
-        return _users(await self._caller.call("GET", "/users", params=params))
 
-    async def enabled_users(self, domain: str) -> list[User]:
-        """Return a sample. Keystone reads the whole directory for it."""
-        params = [("domain_id", domain), ("enabled", "true"), ("limit", str(_SAMPLE))]
+        Raises:
+            ListTooLong: too many users match.
+        """
+        params = [("domain_id", domain), ("limit", str(_SAMPLE))]
+        if prefix:
+            params.append(("name__istartswith", prefix))  # Keystone passes only case-insensitive filters on to LDAP
+        if only_enabled:
+            params.append(("enabled", "true"))
         return _users(await self._caller.call("GET", "/users", params=params))
 
     async def members(self, group: str) -> list[User]:
@@ -100,12 +106,13 @@ class Directory:
         return _users(await self._caller.call("GET", f"/groups/{quoted(group)}/users"))
 
     async def is_member(self, user: str, group: str) -> bool:
-        found = (await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ()
-        return any(item.get("id") == group for item in found)
+        return any(item.get("id") == group for item in await self._groups_of(user))
 
     async def group_names(self, user: str) -> list[str]:
-        found = (await self._caller.call("GET", f"/users/{quoted(user)}/groups")).get("groups") or ()
-        return [str(item.get("name")) for item in found]
+        return [str(item.get("name")) for item in await self._groups_of(user)]
+
+    async def _groups_of(self, user: str) -> list[JsonObject]:
+        return await self._caller.pages(f"/users/{quoted(user)}/groups", "groups", {})
 
     async def count_groups(self, user: str) -> int:
         """Look up a user's groups, as Keystone does for every login to a project."""

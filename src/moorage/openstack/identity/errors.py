@@ -40,6 +40,10 @@ class IncompleteList(InvalidResponse):
     """Keystone returned only part of a list, so a missing item proves nothing."""
 
 
+class ListTooLong(IncompleteList):
+    """A list exceeds the size limit of a directory or of a response. Any bind and search for it have worked."""
+
+
 class Unauthorized(IdentityError):
     """401, or 404 for the token itself, even after a fresh login."""
 
@@ -80,6 +84,7 @@ class ServerFailed(IdentityError):
     code = "identity_server_failed"
 
 
+_DIRECTORY_SIZE_LIMIT: Final = "returned by LDAP exceeded size limit"
 _BY_STATUS: Final[Mapping[int, type[IdentityError]]] = {
     401: Unauthorized,
     403: Forbidden,
@@ -102,6 +107,9 @@ def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> Id
         kind = MethodDisabled
 
     message = redact(str(error.get("message") or ""), secrets) if isinstance(error, Mapping) else ""
+    if status == 500 and _DIRECTORY_SIZE_LIMIT in message:
+        kind = ListTooLong
+
     built = kind(
         request, f"Keystone answered {status}: {message}" if message else f"Keystone answered {status}", status
     )

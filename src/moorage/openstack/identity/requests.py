@@ -8,10 +8,10 @@ from __future__ import annotations
 import ssl
 from collections import Counter
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, Final
-from urllib.parse import parse_qsl, quote, urlencode, urlsplit
+from urllib.parse import quote, urlencode
 
 from moorage.core import json as wire
 from moorage.core.meta import JsonObject
@@ -21,16 +21,24 @@ from moorage.core.urls import host_port
 from moorage.http.client import Call, Servers
 from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge, TlsError
 
-from .errors import IncompleteList, InvalidResponse, NotConnected, Unauthorized, Unreachable, Untrusted, error_of
+from .all_assignments import ASSIGNMENTS
+from .errors import (
+    IncompleteList,
+    InvalidResponse,
+    ListTooLong,
+    NotConnected,
+    Unauthorized,
+    Unreachable,
+    Untrusted,
+    error_of,
+)
+from .paging import Listing, list_queries
 from .tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
 """Seconds per request."""
-PAGE_LIMIT: Final = 1000
-_PAGE_SIZE: Final = 5000
-"""Keystone lowers this to its `max_db_limit`."""
-_PAGINATED: Final = frozenset({"/domains", "/groups", "/projects", "/users"})
-"""Lists that Keystone silently cuts at `max_db_limit` unless the request has a `limit`."""
+ASSIGNMENTS_RESPONSE_LIMIT: Final = 32 * 1024 * 1024
+"""Keystone cannot page role assignments. Each takes about 420 bytes, so this admits 80,000 in one response."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,29 +99,16 @@ class Caller:
         Raises:
             IncompleteList: Keystone truncates the list and offers no way to read the rest.
         """
-        params = list(query.items())
-        if path not in _PAGINATED:
-            # These lists ignore `marker`. They are complete unless `list_limit` is set, which `limit` overrides.
-            page = await self.call("GET", path, params=params)
-            if not page.get("truncated") and next_query(page) is None:
-                return _items(page, collection)
+        queries = list_queries(path, query, lambda page: _items(page, collection))
+        try:
+            query = next(queries)
+            while True:
+                query = queries.send(await self.call("GET", path, params=list(query.items())))
+        except StopIteration as end:
+            listing: Listing = end.value
 
-        params.append(("limit", str(_PAGE_SIZE)))
-        found: list[JsonObject] = []
-        followed: list[dict[str, str]] = []
-        for _ in range(PAGE_LIMIT):
-            page = await self.call("GET", path, params=params)
-            found += _items(page, collection)
-
-            following = next_query(page)
-            if following is None and not page.get("truncated"):
-                return found
-            if following is None or following in followed:
-                break
-
-            followed.append(following)
-            params = list(following.items())
-
+        if listing.is_complete:
+            return listing.items
         raise IncompleteList(
             f"GET {path}", "Keystone truncates this list; unset list_limit or raise max_db_limit in keystone.conf"
         )
@@ -174,6 +169,8 @@ class Caller:
             # Without the second header, Keystone reports a token with access rules as unknown.
             headers += [("X-Subject-Token", subject), ("OpenStack-Identity-Access-Rules", "1")]
         call = Call(method, target, headers, None if body is None else wire.dumps(body), read_only=token is None)
+        if path == ASSIGNMENTS:
+            call = replace(call, response_limit=ASSIGNMENTS_RESPONSE_LIMIT)
 
         server = self._http.server(self._login.url, self._tls)
         try:
@@ -183,7 +180,8 @@ class Caller:
         except TimeoutError:
             raise Unreachable(f"{method} {path}", "Keystone did not answer in time") from None
         except ResponseTooLarge as error:
-            raise InvalidResponse(f"{method} {path}", str(error), error.status) from None
+            failure = ListTooLong if (method, error.status) == ("GET", 200) else InvalidResponse
+            raise failure(f"{method} {path}", str(error), error.status) from None
         except HttpError as error:
             where = host_port(server.host, server.port)
             raise _failure_type(error)(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
@@ -255,15 +253,6 @@ def member(response: JsonObject, name: str, *required: str) -> JsonObject:
 
 def _items(page: JsonObject, collection: str) -> list[JsonObject]:
     return [item for item in page.get(collection) or [] if isinstance(item, dict)]
-
-
-def next_query(page: JsonObject) -> dict[str, str] | None:
-    """Return the query of a list's next page, or None on the last one.
-
-    The rest of the link is dropped: it names Keystone's public host, which must not receive the token.
-    """
-    link = (page.get("links") or {}).get("next")
-    return dict(parse_qsl(urlsplit(str(link)).query, keep_blank_values=True)) if link else None
 
 
 def _owner_ids(token: JsonObject) -> tuple[str, ...]:

@@ -132,7 +132,7 @@ async def test_attach_needs_one_request_per_object_plus_eight(env: Harness) -> N
 
 
 @pytest.mark.case("P1", "K1")
-async def test_steady_reconcile_makes_at_most_eight_reads_and_no_write(env: Harness) -> None:
+async def test_steady_reconcile_makes_five_reads_besides_its_groups_and_no_write(env: Harness) -> None:
     groups = five_groups(env)
     await attached(env, groups=groups)
     async with env.context() as ctx:
@@ -145,7 +145,7 @@ async def test_steady_reconcile_makes_at_most_eight_reads_and_no_write(env: Harn
         assert env.stub.requests == []
         _forget_cached_objects(ctx)
         assert await reconciler(KEY) == Done()
-        assert env.stub.count()["GET"] <= 8
+        assert env.stub.count()["GET"] <= 5 + len(groups)
         assert env.stub.writes() == []
         assert sum(n for (method, _), n in env.client.calls.items() if method != "WATCH") == 0
 
@@ -181,7 +181,7 @@ async def attached_in(env: Harness, groups: list[JsonObject], domains: int) -> N
 
 @pytest.mark.case("P1", "K1")
 @pytest.mark.parametrize("domains", [1, 2, 3, 4])
-async def test_five_scopes_are_observed_with_eight_requests(env: Harness, domains: int) -> None:
+async def test_roles_are_observed_with_one_request_for_each_group(env: Harness, domains: int) -> None:
     await attached_in(env, groups_in_five_scopes(env, domains), domains)
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)
@@ -189,7 +189,8 @@ async def test_five_scopes_are_observed_with_eight_requests(env: Harness, domain
         _forget_cached_objects(ctx)
         env.stub.requests.clear()
         assert await reconciler(KEY) == Done()
-        assert env.stub.count()["GET"] <= 8
+        assert sorted(_assignment_queries(env)) == sorted(f"group.id={id}" for id in env.stub.federated.groups)
+        assert env.stub.count()["GET"] <= 10
         assert env.stub.writes() == []
         lost = next(item for item in env.stub.federated.grants if item[0] == "projects")
         env.stub.federated.grants.remove(lost)
@@ -199,24 +200,29 @@ async def test_five_scopes_are_observed_with_eight_requests(env: Harness, domain
 
 
 @pytest.mark.case("P1")
-@pytest.mark.parametrize("lost", ["everybody's", "too long"])
-async def test_common_role_is_listed_only_once(env: Harness, lost: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If that list is too long or fails, later reconciles query each group instead."""
-    groups = groups_in_five_scopes(env, 4)
-    await attached_in(env, groups, 4)
-    monkeypatch.setattr("moorage.keystone.backend.reconcile.roles.lookup.COMMON_ROLE_THRESHOLD", 5)
-    env.stub.requests.clear()
-    if lost == "too long":
-        env.stub.fail("GET /v3/role_assignments", 500, body="x")
+async def test_many_groups_are_rechecked_in_turn(env: Harness, monkeypatch: pytest.MonkeyPatch) -> None:
+    await attached_in(env, groups_in_five_scopes(env, 4), 4)
+    monkeypatch.setattr("moorage.keystone.backend.reconcile.roles.grants.RECHECKS_PER_RECONCILE", 2)
+    granted = set(env.stub.federated.grants)
+
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)
         await reconciler(KEY)
-        for _ in range(2):
-            env.stub.federated.grants.remove(gone := next(iter(env.stub.federated.grants)))
+
+        env.stub.requests.clear()
+        _forget_cached_objects(ctx)
+        await reconciler(KEY)
+        assert len(_assignment_queries(env)) == 2
+
+        env.stub.federated.grants.clear()
+        for _ in range(3):
             _forget_cached_objects(ctx)
             await reconciler(KEY)
-            assert gone in env.stub.federated.grants
-    assert sum("role.id" in path for _, path, _ in env.stub.requests) == 1
+        assert env.stub.federated.grants == granted
+
+
+def _assignment_queries(env: Harness) -> list[str]:
+    return [path.partition("?")[2] for _, path, _ in env.stub.requests if "/role_assignments" in path]
 
 
 def _forget_cached_objects(ctx: Any) -> None:

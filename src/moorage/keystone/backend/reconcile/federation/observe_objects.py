@@ -11,9 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.clients.caches import shared_cache
 from moorage.keystone.backend.reconcile.roles.comparison import with_other_roles
-from moorage.keystone.backend.reconcile.roles.lookup import NameCache, observe_roles
+from moorage.keystone.backend.reconcile.roles.lookup import observe_roles
 from moorage.keystone.backend.settings import markers
 from moorage.keystone.backend.settings.adoption import may_adopt
 from moorage.keystone.backend.settings.federation.desired import (
@@ -64,7 +63,7 @@ async def with_objects(ctx: ReconcileContext, state: FederationState, identity: 
         return replace(state, objects=found)
 
     groups = await _groups(state, desired, identity)
-    roles = await observe_roles(state, identity, state.assignments, groups, shared_cache(ctx, NameCache), ctx.now())
+    roles = await observe_roles(ctx, state, identity, state.assignments, groups)
     taken_by = await _recheck_remote_id(state, desired, identity)
     state = replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
     return await with_other_roles(ctx, state, identity, is_resolved=True)

@@ -41,7 +41,7 @@ async def project_roles_of_users(
         return []
 
     # With include_names, Keystone would look up every directory user of the cloud.
-    assignments = await identity.pages("/role_assignments", "role_assignments", {})
+    assignments = await identity.access.assignments()
     users = role_holders(listed, assignments)
     held = [item for item in assignments if item.get("user", {}).get("id") in users and "project" in item["scope"]]
     if not held:

@@ -1,45 +1,42 @@
-"""Resolve role assignments to IDs, and read which of them exist, with as few requests as possible."""
+"""Resolve role assignments to IDs, and read which of them exist."""
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
+from moorage.keystone.backend.clients.caches import shared_cache
 from moorage.keystone.backend.reconcile.role_state import Roles
 from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.settings.assignments import Assignment, Project
-from moorage.openstack.identity.access import SYSTEM, Grant, Scope, grant_in
-from moorage.openstack.identity.client import Identity, IdentityError
+from moorage.openstack.identity.access import SYSTEM, Grant, Scope
+from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IncompleteList
+from moorage.runtime.context import ReconcileContext
+
+from .grants import GrantReader
 
 NAME_TTL: Final = timedelta(minutes=5)
 """Lifetime of cached role and project IDs. Missing names are not cached."""
 MAX_PROJECT_LOOKUPS: Final = 4
 """With more unknown projects than this in a domain, list them all instead of querying each name."""
-MAX_ASSIGNMENT_QUERIES: Final = 3
-"""Most assignment queries (eight requests per reconcile in total) before querying by role is considered."""
-COMMON_ROLE_THRESHOLD: Final = 1000
-"""A role with this many assignments is too common to be worth listing."""
-COMMON_ROLE_TTL: Final = timedelta(days=1)
 
 
 async def observe_roles(
+    ctx: ReconcileContext,
     state: BackendState,
     identity: Identity,
     assignments: Sequence[Assignment],
     groups: Mapping[str, str],
-    names: NameCache,
-    now: datetime,
 ) -> Roles:
     """Resolve the assignments and read which exist. `groups` has IDs by name. Raises IdentityError."""
-    resolved, missing = await names.resolve(identity, assignments, state, now)
+    resolved, missing = await shared_cache(ctx, NameCache).resolve(identity, assignments, state, ctx.now())
     roles = Roles(resolved=resolved, missing=missing).with_groups(groups)
 
-    grants = await _GrantReader(identity, names, now).of(roles.resolved, names.domains(state, now))
+    grants = await shared_cache(ctx, GrantReader).read(state, identity, roles.resolved.values())
     return replace(roles, grants=grants)
 
 
@@ -54,7 +51,6 @@ class NameCache:
     """IDs of roles, projects and domains by name, shared by all backends of a Keystone."""
 
     _entries: dict[tuple[str, str], _CachedIds] = field(default_factory=dict)
-    _common_roles: dict[tuple[str, str], datetime] = field(default_factory=dict)
 
     async def resolve(
         self, identity: Identity, assignments: Sequence[Assignment], state: BackendState, now: datetime
@@ -85,24 +81,6 @@ class NameCache:
             if role and scope.id:
                 found[item] = Grant("", role, scope)
         return found, tuple(missing)
-
-    def domains(self, state: BackendState, now: datetime) -> Mapping[str, str]:
-        """Return the known domain IDs of the declared projects, by name."""
-        kept = self._get(state.identity.url, "domains", now) if state.identity else {}
-        names = {assignment.project.domain for assignment in state.assignments if assignment.project}
-        own = {state.domain_name: state.domain_id}
-        return {name: id for name in names if (id := own.get(name) or kept.get(name, ""))}
-
-    def common_roles(self, url: str, now: datetime) -> frozenset[str]:
-        return frozenset(
-            role
-            for (where, role), since in self._common_roles.items()
-            if where == url and now - since < COMMON_ROLE_TTL
-        )
-
-    def mark_common(self, url: str, role: str, now: datetime) -> None:
-        """Remember that a role has too many assignments to list."""
-        self._common_roles[url, role] = now
 
     def forget(self, url: str) -> None:
         """Drop a Keystone's IDs after a failed write, since they may be outdated."""
@@ -162,86 +140,3 @@ class NameCache:
         since = kept.since if kept is not None and now - kept.since <= NAME_TTL and what != "roles" else now
         self._entries[url, what] = _CachedIds(ids, since)
         return ids
-
-
-@dataclass(frozen=True, slots=True)
-class AssignmentQueries:
-    """Role assignment queries: by group, by scope, for all projects of a domain, or by role."""
-
-    groups: tuple[str, ...] = ()
-    scopes: tuple[Scope, ...] = ()
-    domains: tuple[str, ...] = ()
-    roles: tuple[str, ...] = ()
-
-    def __len__(self) -> int:
-        return len(self.groups) + len(self.scopes) + len(self.domains) + len(self.roles)
-
-
-def plan_queries(
-    resolved: Mapping[Assignment, Grant], domains: Mapping[str, str], common_roles: frozenset[str] = frozenset()
-) -> AssignmentQueries:
-    """Choose the fewest queries that cover the assignments of existing groups.
-
-    Args:
-        domains: domain IDs by name. Projects of other domains are queried individually.
-        common_roles: IDs of roles with too many assignments to list.
-    """
-    found = {assignment: grant for assignment, grant in resolved.items() if grant.group}
-    by_group = AssignmentQueries(groups=tuple(dict.fromkeys(grant.group for grant in found.values())))
-    homes: dict[str, dict[Scope, None]] = {}
-    for assignment, grant in found.items():
-        home = domains.get(assignment.project.domain, "") if assignment.project else ""
-        homes.setdefault(home, {})[grant.scope] = None
-    alone = [scope for home, scopes in homes.items() if not home or len(scopes) == 1 for scope in scopes]
-    together = [home for home, scopes in homes.items() if home and len(scopes) > 1]
-    by_scope = AssignmentQueries(scopes=tuple(alone), domains=tuple(together))
-    by_role = AssignmentQueries(roles=tuple(dict.fromkeys(grant.role for grant in found.values())))
-    best = min(by_group, by_scope, key=len)
-    return (
-        best
-        if len(best) <= MAX_ASSIGNMENT_QUERIES or len(by_role) >= len(best) or common_roles & set(by_role.roles)
-        else by_role
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class _GrantReader:
-    """Reads role assignments with as few requests as possible."""
-
-    identity: Identity
-    names: NameCache
-    now: datetime
-
-    async def of(self, resolved: Mapping[Assignment, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
-        """Return the existing grants among `resolved`, and possibly others."""
-        found = await self._listed(resolved, domains)
-        if any(grant.scope == SYSTEM and grant not in found for grant in resolved.values()):
-            found |= set(filter(None, map(grant_in, await self.identity.access.system_assignments())))
-        return found
-
-    async def _listed(self, resolved: Mapping[Assignment, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
-        queries = plan_queries(resolved, domains, self.names.common_roles(self.identity.url, self.now))
-        try:
-            return await self._with(queries.roles) if queries.roles else await self._in(queries)
-        except IdentityError:
-            if not queries.roles:
-                raise
-            found = await self._in(plan_queries(resolved, domains, frozenset(queries.roles)))
-            self._note(queries.roles)  # other queries work, so these lists must be too long
-            return found
-
-    async def _in(self, queries: AssignmentQueries) -> frozenset[Grant]:
-        access = self.identity.access
-        queries_sent = [access.grants_of(group) for group in queries.groups]
-        queries_sent += [access.grants_on(scope) for scope in queries.scopes]
-        queries_sent += [access.grants_below(domain) for domain in queries.domains]
-        return frozenset().union(*await asyncio.gather(*queries_sent))
-
-    async def _with(self, roles: Sequence[str]) -> frozenset[Grant]:
-        found = await asyncio.gather(*map(self.identity.access.grants_with, roles))
-        self._note([role for role, (_, total) in zip(roles, found, strict=True) if total >= COMMON_ROLE_THRESHOLD])
-        return frozenset().union(*(grants for grants, _ in found))
-
-    def _note(self, roles: Iterable[str]) -> None:
-        for role in roles:
-            self.names.mark_common(self.identity.url, role, self.now)

@@ -6,18 +6,29 @@ cannot reach the directory, Keystone lists the sample and looks all of it up.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from itertools import chain, islice, zip_longest
+from typing import Final
 
+from moorage.keystone.backend.reconcile.ldap.user_sample import sample_users
 from moorage.keystone.backend.reconcile.ldap.users import DIRECTORY_ERRORS, groups_of
 from moorage.keystone.backend.settings.assignments import group_names
 from moorage.keystone.backend.settings.compare.effects import Effect
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.errors import Forbidden, NotFound, ServerFailed
+from moorage.openstack.identity.errors import (
+    Forbidden,
+    IncompleteList,
+    NotConnected,
+    NotFound,
+    ServerFailed,
+    Unreachable,
+)
 from moorage.openstack.scripts.access_change import Access, AccessChange, Person, Samples, change_of
 from moorage.openstack.scripts.directory_sample import PEOPLE
+
+_UNLISTED: Final = "the directory is too large for Keystone to list, and users outside the sample"
 
 
 async def confirmed_change(
@@ -46,37 +57,58 @@ async def listed_change(identity: Identity, domain: str, temporary: str, edit: O
     omitted = {effect for name in edit.omitted for effect in edit.effects(name)}
     declared_groups = group_names(edit.spec)
     try:
-        today = await _sample(identity, domain, declared_groups)
-    except DIRECTORY_ERRORS:
-        if omitted:
+        today, is_listable = await _sample(identity, domain, declared_groups)
+    except DIRECTORY_ERRORS as error:
+        if omitted or isinstance(error, IncompleteList):  # a list that is too long needs no repair
             raise
         return AccessChange()  # the edit may be the repair
 
     groups = await _groups(identity, temporary, today.groups)
     declared = Access(list(groups), await _people(identity, temporary, today.people))
     if any(Effect.WIDENS_ACCESS in edit.effects(name) for name in edit.changed):
-        declared = declared.joined(await _sample(identity, temporary, declared_groups))
+        admitted, stays_listable = await _sample(identity, temporary, declared_groups)
+        is_listable &= stays_listable
+        declared = declared.joined(admitted)
         unseen = [name for name in declared.people if name not in today.people]
         today = today.joined(Access([], await _people(identity, domain, unseen)))
 
     change = change_of(Samples(today, declared, today), is_revert=edit.is_revert)
-    return change._replace(
+    change = change._replace(
         omission_cuts=change.omission_cuts and Effect.CUTS_ACCESS in omitted,
         omission_widens=change.omission_widens and Effect.WIDENS_ACCESS in omitted,
     )
+    return change if is_listable or change.is_mistake else _assuming_the_worst(change, omitted)
 
 
-async def _sample(identity: Identity, domain: str, declared_groups: Iterable[str]) -> Access:
+def _assuming_the_worst(change: AccessChange, omitted: Collection[Effect]) -> AccessChange:
+    """Hold an omission that can change access, because a sample without a full list is too narrow to clear it."""
+    if Effect.WIDENS_ACCESS in omitted:
+        return change._replace(gains=f"{_UNLISTED} may gain access", omission_widens=True)
+    if Effect.CUTS_ACCESS in omitted:
+        return change._replace(losses=f"{_UNLISTED} may lose their access", omission_cuts=True)
+    return change
+
+
+async def _sample(identity: Identity, domain: str, declared_groups: Iterable[str]) -> tuple[Access, bool]:
+    """Also return whether Keystone can list the domain's users."""
     groups = await _groups(identity, domain, declared_groups)
 
-    lists = [await identity.directory.users(domain)]
+    sample = await sample_users(identity, domain)
+    lists = [sample.users]
     for id in islice(groups.values(), PEOPLE):
-        with suppress(Forbidden, NotFound, ServerFailed):  # one deleted member can fail a group's list
+        try:
             lists.append(await identity.directory.members(id))
+        except (Forbidden, NotFound, ServerFailed, IncompleteList):
+            continue  # one deleted member can fail a group's list
+        except NotConnected:
+            raise
+        except Unreachable:
+            break  # a large group takes Keystone too long, and each further one could occupy another worker
 
     in_turn = chain.from_iterable(zip_longest(*lists))
     names = dict.fromkeys(user.name for user in in_turn if user and user.enabled)
-    return Access(list(groups), await _people(identity, domain, islice(names, PEOPLE + len(groups))))
+    people = await _people(identity, domain, islice(names, PEOPLE + len(groups)))
+    return Access(list(groups), people), sample.is_listable
 
 
 async def _groups(identity: Identity, domain: str, names: Iterable[str]) -> dict[str, str]:
