@@ -108,6 +108,7 @@ async def _create_clients(remote: PocketID, groups: dict[str, str]) -> None:
 
 def _populate_store(fake: Fake) -> None:
     """Add what the API cannot create: LDAP objects, a CIMD client, a logo, and values that admission refuses."""
+    fake.config["ldapEnabled"] = "true"
     store = fake.store
     next(user for user in store.users.values() if user.settings["username"] == "bob").ldap_id = "uid=bob"
     next(group for group in store.groups.values() if group.name == "Ops Team").ldap_id = "cn=ops"

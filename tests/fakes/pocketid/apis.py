@@ -28,9 +28,13 @@ def client_of(call: Call) -> Client:
 
 
 def list_all(call: Call) -> Response:
-    columns = {"name": lambda api: bytewise(api.name), "resource": lambda api: bytewise(api.resource)}
+    columns = {
+        "name": lambda api: bytewise(api.name),
+        "resource": lambda api: bytewise(api.resource),
+        "createdAt": lambda api: api.created,
+    }
     rows = list(call.store.apis.values())
-    return json_response(page(rows, call.query, lambda api: [api.name, api.resource], columns, call.fake.serialize.api))
+    return json_response(page(call, rows, lambda api: [api.name, api.resource], columns, call.fake.serialize.api))
 
 
 def create(call: Call) -> Response:
@@ -140,7 +144,8 @@ def list_clients(call: Call) -> Response:
         inside = named | {"isPublic": client.public} | logos
         return {"client": inside} | call.fake.serialize.access(grant) | call.fake.serialize.cimd_access(api, client)
 
-    return json_response(page(rows, call.query, lambda row: [row[0].settings["name"]], {}, shown))
+    columns = {"name": lambda row: bytewise(row[0].settings["name"]), "createdAt": lambda row: row[0].created}
+    return json_response(page(call, rows, lambda row: [row[0].settings["name"]], columns, shown))
 
 
 def list_grants(call: Call) -> Response:

@@ -88,10 +88,10 @@ def _identity(call: Call, item: JsonFields) -> dict[str, Any]:
 
 
 def list_all(call: Call) -> Response:
-    columns = {"name": lambda client: bytewise(client.settings["name"])}
+    columns = {"name": lambda client: bytewise(client.settings["name"]), "createdAt": lambda client: client.created}
     rows = list(call.store.clients.values())
     return json_response(
-        page(rows, call.query, lambda client: [client.settings["name"]], columns, call.fake.serialize.client_of_list)
+        page(call, rows, lambda client: [client.settings["name"]], columns, call.fake.serialize.client_of_list)
     )
 
 
@@ -106,7 +106,7 @@ def create(call: Call) -> Response:
     errors.raise_if_any()
     if id in call.store.clients:
         raise ApiError(409, "client_id_already_exists")
-    client = Client(id or new_id(), settings)
+    client = Client(id or new_id(), settings, created=call.now)
     call.store.clients[client.id] = client
     fetch_logos(call, client, body)
     response = call.fake.serialize.client(client)

@@ -21,7 +21,8 @@ from .configuration import DEFAULTS
 from .faults import Faults, Journal
 from .jose import InvalidToken, verify
 from .limiter import Limiter
-from .model import STATIC_OWNER, ApiKey, Client, Secret, Store, User, digest, new_id
+from .listing import sorted_page
+from .model import STATIC_OWNER, ApiKey, Client, Group, Secret, Store, User, digest, new_id
 from .serializers import Serializer
 from .tokens import Issued
 
@@ -63,6 +64,8 @@ class Fake:
         self.serialize = Serializer(self.store, self.clock, NEWEST, seed)
         self.faults, self.journal, self.limiter, self.issued = Faults(), Journal(), Limiter(limited), Issued()
         self.config = {**DEFAULTS, "autoCreateOidcClientSecret": "true", **(config or {})}
+        self.select_page = sorted_page
+        """Sorts and slices every list. A test may replace it with a real database."""
         self.ui_config_disabled = False
         self.insecure_callbacks = True
         self.logos: dict[str, str] = {}
@@ -88,6 +91,9 @@ class Fake:
         self.version = version
         self.level = level or ((int(found[1]), int(found[2])) if found else NEWEST)
         self.serialize.level = self.level
+
+    def directory_manages(self, row: User | Group) -> bool:
+        return row.ldap_id is not None and self.config["ldapEnabled"] == "true"
 
     def config_keys(self) -> tuple[str, ...]:
         """The configuration's keys at this version."""
@@ -178,7 +184,7 @@ class Fake:
             "backchannelLogoutURL": "",
             "federatedIdentities": [],
         }
-        self.store.clients[url] = Client(url, plain, type="cimd")
+        self.store.clients[url] = Client(url, plain, type="cimd", created=self.clock.now())
 
     def plain_key(self) -> str:
         """A valid API key of a user who is no administrator."""

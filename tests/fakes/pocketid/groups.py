@@ -68,7 +68,7 @@ def list_all(call: Call) -> Response:
         "createdAt": lambda group: group.created,
     }
     rows = list(call.store.groups.values())
-    return json_response(page(rows, call.query, lambda group: [group.name], columns, call.fake.serialize.group_of_list))
+    return json_response(page(call, rows, lambda group: [group.name], columns, call.fake.serialize.group_of_list))
 
 
 def create(call: Call) -> Response:
@@ -86,7 +86,7 @@ def read(call: Call) -> Response:
 def replace(call: Call) -> Response:
     name, friendly = parse_write(call)
     group = from_path(call)
-    _writable(group)
+    _writable(call, group)
     check_unique(call, name, but=group.id)
     group.name, group.friendly = name, friendly
     return json_response(call.fake.serialize.group(group))
@@ -94,13 +94,13 @@ def replace(call: Call) -> Response:
 
 def delete(call: Call) -> Response:
     group = from_path(call)
-    _writable(group)
+    _writable(call, group)
     call.store.delete_group(group.id)
     return NO_CONTENT
 
 
-def _writable(group: Group) -> None:
-    if group.ldap_id:
+def _writable(call: Call, group: Group) -> None:
+    if call.fake.directory_manages(group):
         raise ApiError(403, "ldap_user_group_update")
 
 
@@ -109,7 +109,6 @@ def set_users(call: Call) -> Response:
     if ids is None:
         raise refused(("userIds", "required"))
     group = from_path(call)
-    _writable(group)
     group.users = {id for id in ids if id in call.store.users}
     return json_response(call.fake.serialize.group(group))
 

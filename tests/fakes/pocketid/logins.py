@@ -57,7 +57,7 @@ def _client(call: Call, id: str) -> Client | None:
     document = call.fake.documents.get(id)
     if client is None and document is not None and call.fake.config["cimdUrlAllowlist"] != "[]":
         settings = parse_write(call, JsonFields([("name", id[:50])]), FieldErrors())
-        client = call.store.clients[id] = Client(id, settings, type="cimd")
+        client = call.store.clients[id] = Client(id, settings, type="cimd", created=call.now)
         apply_document(client, document)
     return client
 

@@ -51,6 +51,7 @@ class Client:
     pkce_supported: bool = False
     consents: dict[str, set[str]] = field(default_factory=dict)
     refreshed: int = 0
+    created: int = 0
 
     @property
     def public(self) -> bool:

@@ -71,8 +71,8 @@ def list_all(call: Call) -> Response:
     rows = list(call.store.users.values())
     return json_response(
         page(
+            call,
             rows,
-            call.query,
             lambda user: [user.settings[name] or "" for name in named],
             columns,
             call.fake.serialize.user,
@@ -116,7 +116,7 @@ def replace(call: Call) -> Response:
     settings = parse_write(call, body, errors)
     errors.raise_if_any()
     user = from_path(call)
-    if user.ldap_id:  # the server accepts the request, and ignores everything but the locale
+    if call.fake.directory_manages(user):  # the server accepts the request, and ignores everything but the locale
         settings = user.settings | {"locale": settings["locale"]}
     check_unique(call, settings, but=user.id)
     user.settings = settings
@@ -125,7 +125,7 @@ def replace(call: Call) -> Response:
 
 def delete(call: Call) -> Response:
     user = from_path(call)
-    if user.ldap_id and not user.settings["disabled"]:
+    if call.fake.directory_manages(user) and not user.settings["disabled"]:
         raise ApiError(403, "ldap_user_update")
     call.store.delete_user(user.id)
     return NO_CONTENT
@@ -232,10 +232,8 @@ def _serialized_key(call: Call, key: ApiKey) -> dict[str, Any]:
 def list_keys(call: Call) -> Response:
     assert call.user is not None
     rows = [key for key in call.store.keys.values() if key.owner == call.user.id]
-    columns = {"name": lambda key: bytewise(key.name)}
-    return json_response(
-        page(rows, call.query, lambda key: [key.name], columns, lambda key: _serialized_key(call, key))
-    )
+    columns = {"name": lambda key: bytewise(key.name), "createdAt": lambda key: key.created}
+    return json_response(page(call, rows, lambda key: [key.name], columns, lambda key: _serialized_key(call, key)))
 
 
 def create_key(call: Call) -> Response:

@@ -68,6 +68,14 @@ def test_an_unsupported_version_is_a_warning_at_admission(tag, warned):
         ({"webauthn": {"USER_VERIFICATION": "required"}}, "spec.webauthn", False),
         (VERIFIED, "spec.emailNotifications.verificationMode", True),
         ({**VERIFIED, **env(SMTP_HOST="mail.test")}, "spec.emailNotifications.verificationMode", False),
+        *(
+            (
+                {**VERIFIED, **env(SMTP_HOST="mail.test"), "userManagement": users},
+                "spec.emailNotifications.verificationMode",
+                True,
+            )
+            for users in ({"emailsVerified": True}, {"requireUserEmail": False})
+        ),
         (NO_VOLUME, "spec.persistence.enabled", True),
         ({**NO_VOLUME, "fileBackend": "database"}, "spec.persistence.enabled", False),
     ],

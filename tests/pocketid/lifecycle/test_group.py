@@ -150,7 +150,21 @@ async def test_group_deleted_in_pocketid_is_recreated(env: Harness) -> None:
     assert "DeletedElsewhere" in [event.reason for event in events]
 
 
+async def test_former_ldap_group_is_managed_like_any_other(env: Harness) -> None:
+    existing = Group(NAME, "From LDAP", 0, ldap_id="cn=admins")
+    env.fake.store.groups[existing.id] = existing
+
+    await env.create(KIND, NAME, friendlyName="Ours", deletionPolicy="Delete")
+    assert isinstance(await env.settle(NAME), Done)
+    assert existing.friendly == "Ours"
+
+    await env.delete(KIND, NAME)
+    await env.settle(NAME)
+    assert existing.id not in env.fake.store.groups
+
+
 async def test_only_claims_are_written_to_an_ldap_group(env: Harness) -> None:
+    env.fake.config["ldapEnabled"] = "true"
     existing = Group(NAME, "From LDAP", 0, ldap_id="cn=admins")
     env.fake.store.groups[existing.id] = existing
     await env.create(KIND, NAME, customClaims=[{"key": "a", "value": "b"}])

@@ -150,6 +150,7 @@ async def test_deletion_waits_until_the_user_is_disabled(env, fault):
 
 async def test_user_that_the_directory_has_taken_over_is_reported(env):
     user = await create_ready(env)
+    env.fake.config["ldapEnabled"] = "true"
     user.ldap_id = "uid=ada"
 
     assert await remove(env) == ("Warning", "LeftBehind")

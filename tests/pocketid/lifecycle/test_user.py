@@ -162,6 +162,7 @@ async def test_static_api_key_user_is_never_adopted(env: Harness) -> None:
 
 async def test_only_claims_are_written_to_an_ldap_user(env: Harness) -> None:
     existing = add_user(env, "ada", "ada@example.org")
+    env.fake.config["ldapEnabled"] = "true"
     existing.ldap_id = "uid=ada"
     await env.create(
         KIND, NAME, userID=existing.id, firstName={"value": "Ours"}, customClaims=[{"key": "a", "value": "b"}]
@@ -172,6 +173,38 @@ async def test_only_claims_are_written_to_an_ldap_user(env: Harness) -> None:
     assert "firstName" in outcome.message
     assert existing.claims == [("a", "b")]
     assert [entry.path for entry in env.fake.journal.writes()] == [f"/api/custom-claims/user/{existing.id}"]
+
+
+async def test_locale_is_written_to_an_ldap_user(env: Harness) -> None:
+    env.fake.config["ldapEnabled"] = "true"
+    existing = add_user(env, "ada", "ada@example.org")
+    existing.ldap_id = "uid=ada"
+
+    await env.create(KIND, NAME, userID=existing.id, locale="sv")
+
+    assert isinstance(await env.settle(NAME), Done)
+    assert existing.settings["locale"] == "sv"
+
+
+async def test_former_ldap_user_can_be_disabled(env: Harness) -> None:
+    existing = add_user(env, "ada", "ada@example.org")
+    existing.ldap_id = "uid=ada"
+
+    await env.create(KIND, NAME, userID=existing.id, disabled=True)
+
+    assert isinstance(await env.settle(NAME), Done)
+    assert existing.settings["disabled"]
+
+
+async def test_adoption_does_not_demote_a_former_ldap_administrator(env: Harness) -> None:
+    existing = add_user(env, "ada", "ada@example.org")
+    existing.ldap_id = "uid=ada"
+    existing.settings["isAdmin"] = True
+
+    await env.create(KIND, NAME, userID=existing.id)
+
+    assert (await env.settle(NAME)).reason == "AdoptionBlocked"
+    assert existing.settings["isAdmin"]
 
 
 async def test_api_keys_are_created_replaced_and_revoked(env: Harness) -> None:

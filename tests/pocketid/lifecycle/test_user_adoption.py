@@ -90,6 +90,7 @@ async def test_adoption_does_not_silently_demote_an_administrator(env, remedy):
 
 async def test_administrator_from_the_directory_is_reported_as_such(env):
     only_user(env).settings["isAdmin"] = True
+    env.fake.config["ldapEnabled"] = "true"
     only_user(env).ldap_id = "uid=ada"
 
     assert (await env.settle(NAME)).reason == "ManagedByDirectory"

@@ -134,7 +134,7 @@ class SlowServer:
         )
 
     async def list(self) -> tuple[GroupName, ...]:
-        return await list_all(self, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        return await list_all(self, Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
 
 
 async def test_concurrent_reads_share_the_budget() -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
+from tests.fakes.pocketid.model import Grant
 
 from moorage.pocketid.rest import requests
 from moorage.pocketid.rest import rows as rest_rows
@@ -26,6 +28,40 @@ async def test_all_pages_are_read(fake: Fake, pocketid: PocketID) -> None:
     listed = await pocketid.list_oidc_clients()
     assert {item.id for item in listed} == {f"c{number}" for number in range(250)}
     assert pocketid.calls["list_oidc_clients"] == 3
+
+
+@pytest.mark.parametrize("same_time", [False, True])
+async def test_equal_sort_values_hide_no_row(fake: Fake, pocketid: PocketID, same_time: bool) -> None:
+    """A database that was migrated from SQLite has whole seconds as creation times."""
+    apis = [await pocketid.create_api("api", f"https://{number}.example.org") for number in range(120)]
+    owner = await pocketid.create_user({"username": "ada", "email": "ada@example.org", "firstName": "Ada"})
+    expiry = datetime.now(UTC) + timedelta(days=1)
+    for number in range(120):
+        await pocketid.create_oidc_client({"id": f"c{number}", "name": "wiki"})
+        fake.store.grants[apis[0].id, f"c{number}"] = Grant(client=True)
+        await pocketid.create_api_key_for_user(owner.id, "deploy", expiry)
+
+    store = fake.store
+    for row in (*store.clients.values(), *store.apis.values(), *store.keys.values()) if same_time else ():
+        row.created = 0
+
+    assert sorted(item.id for item in await pocketid.list_oidc_clients()) == sorted(store.clients)
+    assert sorted(item.id for item in await pocketid.list_api_holders(apis[0].id)) == sorted(store.clients)
+    assert sorted(item.id for item in await pocketid.list_apis()) == sorted(store.apis)
+    assert sorted(item.id for item in await pocketid.list_api_keys(owner.id)) == sorted(store.keys)
+
+
+async def test_rows_are_collected_across_orders_that_each_hide_some(fake: Fake, pocketid: PocketID) -> None:
+    for number in range(150):
+        await pocketid.create_oidc_client({"id": f"c{number}", "name": "wiki"})
+
+    def hide_another_row_per_order(rows: list[Any], key: Any, _down: bool, offset: int, limit: int) -> list[Any]:
+        hidden = 100 if key else 0
+        return [*rows[:hidden], rows[hidden + 1], *rows[hidden + 1 :]][offset : offset + limit]
+
+    fake.select_page = hide_another_row_per_order
+
+    assert sorted(item.id for item in await pocketid.list_oidc_clients()) == sorted(fake.store.clients)
 
 
 @pytest.mark.case("PIDX6", "PIDX7")
@@ -87,7 +123,7 @@ async def test_changing_list_has_no_duplicates_or_fails(count: int, moves: dict[
     server = ChangingServer([f"r{number}" for number in range(count)], moves)
     untouched = {f"r{number}" for number in range(count)}
     try:
-        rows = await list_all(server, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        rows = await list_all(server, Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
     except InvalidResponse:
         assert moves
         return
@@ -124,7 +160,7 @@ async def test_malformed_page_is_an_invalid_response(answer: Any) -> None:
             return RestResponse(200, {}, answer)
 
     with pytest.raises(InvalidResponse):
-        await list_all(Odd(), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        await list_all(Odd(), Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
 
 
 class PageLimitedServer(ChangingServer):
@@ -151,7 +187,7 @@ async def test_oversized_page_lowers_the_remembered_page_size(
     server = PageLimitedServer([f"r{number}" for number in range(250)], most)
     for wasted in (refused, 0):
         server.request_count = 0
-        rows = await list_all(server, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        rows = await list_all(server, Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
         assert {row.id for row in rows} == set(server.rows)
         assert server.request_count == pages + wasted
 
@@ -173,7 +209,7 @@ class SizeLimitedServer(ChangingServer):
     async def read(self) -> int:
         """Read all rows, and return the number of requests."""
         self.request_count = 0
-        rows = await list_all(self, Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        rows = await list_all(self, Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
         assert {row.id for row in rows} == set(self.rows)
         return self.request_count
 
@@ -195,25 +231,25 @@ async def test_search_does_not_change_the_page_size() -> None:
     server = SizeLimitedServer([f"r{number}" for number in range(50)], 1 << 18)
     await server.read()
     server.rows, rows = ["r1"], server.rows
-    await list_all(server, Paged("find", "/rows", "name", "r1"), group_of)  # type: ignore[arg-type]
+    await list_all(server, Paged("find", "/rows", ("name",), "r1"), group_of)  # type: ignore[arg-type]
     server.rows = rows
     assert await server.read() == 2
 
 
 async def test_single_oversized_row_is_an_error() -> None:
     with pytest.raises(TooLarge):
-        await list_all(PageLimitedServer(["r"], 0), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        await list_all(PageLimitedServer(["r"], 0), Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
 
 
 async def test_endless_list_is_an_error() -> None:
     with pytest.raises(InvalidResponse, match="does not end"):
-        await list_all(EndlessServer(0), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        await list_all(EndlessServer(0), Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
 
 
 async def test_list_over_the_memory_limit_is_an_error() -> None:
     """Any user can point an instance at their own server, so the total of all pages is limited too."""
     with pytest.raises(InvalidResponse, match="more than 64 MiB of memory"):
-        await list_all(EndlessServer(8 << 20), Paged("list", "/rows", "name"), group_of)  # type: ignore[arg-type]
+        await list_all(EndlessServer(8 << 20), Paged("list", "/rows", ("name",)), group_of)  # type: ignore[arg-type]
 
 
 async def test_response_that_would_expand_past_the_limit_is_not_decoded(

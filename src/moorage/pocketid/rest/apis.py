@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from .models import Access, Api, Grant, Holder, Permission, audience
-from .pagination import Paged, list_all, pattern
+from .pagination import NO_UNIQUE_COLUMN, Paged, list_all, pattern
 from .parsing import access_of, api_of, grant_of, holder_of, list_of
 from .requests import Call, Caller, quoted
 
@@ -19,7 +19,7 @@ _APIS: Final = "/api/apis"
 class Apis(Caller):
     async def list_apis(self, search: str = "") -> tuple[Api, ...]:
         """List APIs. `search` is not an exact match."""
-        return await list_all(self, Paged("list_apis", _APIS, "name", search), api_of)
+        return await list_all(self, Paged("list_apis", _APIS, ("resource",), search), api_of)
 
     async def find_api_of(self, resource: str) -> Api | None:
         """Find the API with this audience, ignoring trailing slashes."""
@@ -57,7 +57,7 @@ class Apis(Caller):
 
     async def list_api_holders(self, id: str) -> tuple[Holder, ...]:
         """List the clients with a direct grant on the API."""
-        rows = await list_all(self, Paged("list_api_holders", f"{_api(id)}/clients", "name"), holder_of)
+        rows = await list_all(self, Paged("list_api_holders", f"{_api(id)}/clients", NO_UNIQUE_COLUMN), holder_of)
         return tuple(row for row in rows if row.access.grants_anything)
 
     async def list_api_client_grants(self, client_id: str) -> tuple[Grant, ...]:

@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
+from .configuration import Configuration
 from .models import Claim, Group, nfc
 from .pagination import Paged, list_all, pattern
 from .parsing import claims_of, group_of
-from .requests import Call, Caller, quoted
+from .requests import Call, quoted
 
 _GROUPS: Final = "/api/user-groups"
 
 
-class Groups(Caller):
+class Groups(Configuration):
     async def list_user_groups(self, search: str = "") -> tuple[Group, ...]:
         """List groups with member counts only. `search` is not an exact match."""
-        return await list_all(self, Paged("list_user_groups", _GROUPS, "name", search), group_of)
+        groups = await list_all(self, Paged("list_user_groups", _GROUPS, ("name",), search), group_of)
+        return tuple([await self._without_former_ldap_id(group) for group in groups])
 
     async def find_user_group_named(self, name: str) -> Group | None:
         """Find a group by its unique name, compared in NFC."""
@@ -26,19 +28,15 @@ class Groups(Caller):
 
     async def get_user_group(self, id: str) -> Group:
         """Get a group with its members and clients."""
-        return group_of(await self.request_json(Call("get_user_group", "GET", _group(id))))
+        return await self._group_from(Call("get_user_group", "GET", _group(id)))
 
     async def create_user_group(self, name: str, friendly_name: str) -> Group:
         """Create a group. Raise `AlreadyExists` if the name is taken."""
-        return group_of(
-            await self.request_json(Call("create_user_group", "POST", _GROUPS, body=_write(name, friendly_name)))
-        )
+        return await self._group_from(Call("create_user_group", "POST", _GROUPS, body=_write(name, friendly_name)))
 
     async def update_user_group(self, id: str, name: str, friendly_name: str) -> Group:
         """Rename a group. Raise `AlreadyExists` if the name is taken, or `Forbidden` for an LDAP group."""
-        return group_of(
-            await self.request_json(Call("update_user_group", "PUT", _group(id), body=_write(name, friendly_name)))
-        )
+        return await self._group_from(Call("update_user_group", "PUT", _group(id), body=_write(name, friendly_name)))
 
     async def delete_user_group(self, id: str) -> None:
         """Delete a group. Clients restricted to it stay restricted."""
@@ -47,15 +45,16 @@ class Groups(Caller):
     async def update_user_group_users(self, id: str, user_ids: Iterable[str]) -> Group:
         """Replace the members. The server silently drops unknown IDs."""
         body = {"userIds": sorted(set(user_ids))}
-        return group_of(
-            await self.request_json(Call("update_user_group_users", "PUT", f"{_group(id)}/users", body=body))
-        )
+        return await self._group_from(Call("update_user_group_users", "PUT", f"{_group(id)}/users", body=body))
 
     async def update_user_group_custom_claims(self, id: str, claims: Iterable[Claim]) -> tuple[Claim, ...]:
         """Replace all claims. A reserved or duplicate key raises `Refused` and writes nothing."""
         body = [{"key": item.key, "value": item.value} for item in claims]
         path = f"/api/custom-claims/user-group/{quoted(id)}"
         return claims_of(await self.request_json(Call("update_user_group_custom_claims", "PUT", path, body=body)))
+
+    async def _group_from(self, call: Call) -> Group:
+        return await self._without_former_ldap_id(group_of(await self.request_json(call)))
 
 
 def _group(id: str) -> str:

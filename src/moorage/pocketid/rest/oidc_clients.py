@@ -12,7 +12,7 @@ from moorage.core.secret import SecretText
 
 from .errors import InvalidResponse, NotFound
 from .models import Client, CreatedClient, CreatedSecret, ScimProvider
-from .pagination import Paged, list_all
+from .pagination import NO_UNIQUE_COLUMN, Paged, list_all
 from .parsing import client_of, created_client_of, created_secret_of, scim_provider_of
 from .requests import Call, Caller, quoted, repeated
 from .rows import Rows, client_size, truncate_client
@@ -27,12 +27,12 @@ Side = Literal["light", "dark"]
 class Clients(Caller):
     async def list_oidc_clients(self) -> tuple[Client, ...]:
         """List clients with their secrets and identities, but only a count of groups."""
-        return await list_all(self, Paged("list_oidc_clients", _CLIENTS, "name"), client_of)
+        return await list_all(self, Paged("list_oidc_clients", _CLIENTS, NO_UNIQUE_COLUMN), client_of)
 
     async def outline_oidc_clients(self) -> tuple[Client, ...]:
         """List clients for caching, truncating the largest if the list exceeds its memory limit."""
         gather = partial(Rows[Client], truncate=truncate_client, measure=client_size)
-        return await list_all(self, Paged("list_oidc_clients", _CLIENTS, "name"), client_of, gather)
+        return await list_all(self, Paged("list_oidc_clients", _CLIENTS, NO_UNIQUE_COLUMN), client_of, gather)
 
     async def get_oidc_client(self, id: str) -> Client:
         return client_of(await self.request_json(Call("get_oidc_client", "GET", _client(id))))

@@ -2,6 +2,9 @@
 
 The server repeats the last page beyond the end, so its page count ends the read. A list that changes meanwhile is read
 again. A concurrent deletion can still hide a row, so confirm an absence by ID.
+
+The server sorts by one column, and PostgreSQL orders equal values differently for each page, which repeats some rows
+and hides others. A list without a unique column is therefore read in further orders, until every row was seen.
 """
 
 from __future__ import annotations
@@ -9,12 +12,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import cycle, islice
 from typing import Any, Final, TypeVar
 
 from moorage.core.secret import SecretText
 
 from .errors import InvalidResponse, TooLarge, Unreachable
-from .parsing import list_of, object_of, unique
+from .listings import Identified
+from .parsing import list_of, object_of
 from .requests import Call, Caller
 from .rows import Rows
 
@@ -22,14 +27,18 @@ PAGE_LIMIT: Final = 1000
 SECONDS_LIMIT: Final = 300.0
 """For a whole list, including retries."""
 MAX_ATTEMPTS: Final = 3
-T = TypeVar("T")
+NO_UNIQUE_COLUMN: Final = ("createdAt", "id", "name")
+"""Creation times rarely repeat. The server cannot sort by `id`, so it then uses the order in which rows are stored."""
+T = TypeVar("T", bound=Identified)
 
 
 @dataclass(frozen=True, slots=True)
 class Paged:
+    """A list. `sort` is a unique column, or the columns of successive attempts."""
+
     operation: str
     path: str
-    sort: str
+    sort: tuple[str, ...]
     search: str = ""
     session: SecretText | None = None
 
@@ -38,11 +47,11 @@ class Paged:
         """The key for memory accounting. Each search counts separately."""
         return f"{self.path}?{self.search}" if self.search else self.path
 
-    def page(self, number: int, rows: int) -> Call:
+    def page(self, number: int, rows: int, column: str) -> Call:
         params = [
             ("pagination[page]", str(number)),
             ("pagination[limit]", str(rows)),
-            ("sort[column]", self.sort),
+            ("sort[column]", column),
             ("sort[direction]", "asc"),
         ]
         return Call(
@@ -66,12 +75,14 @@ async def list_all(
     whole = False
     try:
         async with asyncio.timeout(SECONDS_LIMIT):
-            for _ in range(MAX_ATTEMPTS):
-                found, still = await _read(caller, listing, read, rows)
-                if still and unique(found):
+            found = rows(f"GET {listing.path}")
+            for column in islice(cycle(listing.sort), MAX_ATTEMPTS):
+                total = await _read(caller, listing, column, read, found)
+                if total == len(found.found):
                     whole = True
-                    return found
-                del found  # free the rows before the next attempt
+                    return tuple(found.found)
+                if total is None or total < len(found.found):
+                    found.clear()
     except TimeoutError:
         raise Unreachable(f"GET {listing.path}", f"the list was incomplete after {SECONDS_LIMIT:.0f} seconds") from None
     finally:
@@ -79,30 +90,37 @@ async def list_all(
     raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} attempts")
 
 
-async def _read(
-    caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Callable[[str], Rows[T]]
-) -> tuple[tuple[T, ...], bool]:
-    """Return the rows and whether the list was stable. Restart with smaller pages if one is too large."""
+async def _read(caller: Caller, listing: Paged, column: str, read: Callable[[Any], T], rows: Rows[T]) -> int | None:
+    """Add the rows that are missing, and return the server's count, or None if the list changed.
+
+    Restart with smaller pages if one is too large.
+    """
     while True:
         try:
-            return await _read_pages(caller, listing, read, rows(f"GET {listing.path}"))
+            return await _read_pages(caller, listing, column, read, rows)
         except TooLarge:
             if not caller.scale.shrink(listing.path):
                 raise
+            rows.clear()
 
 
 async def _read_pages(
-    caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Rows[T]
-) -> tuple[tuple[T, ...], bool]:
+    caller: Caller, listing: Paged, column: str, read: Callable[[Any], T], rows: Rows[T]
+) -> int | None:
     totals: set[int] = set()
+    known = {row.id for row in rows.found}
     largest = 0
     size = caller.scale.size(listing.path)
 
     for number in range(1, PAGE_LIMIT + 1):
-        page = await caller.request(listing.page(number, size))
+        page = await caller.request(listing.page(number, size, column))
         largest = max(largest, page.weight)
         response = object_of(f"GET {listing.path}", page.body)
-        rows.add([read(item) for item in list_of(f"GET {listing.path}", response.get("data"))], page.weight)
+        listed = [read(item) for item in list_of(f"GET {listing.path}", response.get("data"))]
+        new = {row.id: row for row in listed if row.id not in known}
+        known.update(new)
+
+        rows.add(list(new.values()), page.weight * len(new) // len(listed) if listed else page.weight)
         caller.scale.measure(listing.name, rows.weight)
 
         pagination = object_of(f"GET {listing.path}", response.get("pagination"))
@@ -111,9 +129,9 @@ async def _read_pages(
         if current >= _count(listing, pagination, "totalPages"):
             if not listing.search:  # search results are not representative
                 caller.scale.grow(listing.path, size, largest)
-            return tuple(rows.found), totals == {len(rows.found)} and current == number
+            return totals.pop() if len(totals) == 1 and current == number else None
         if current != number:
-            return tuple(rows.found), False
+            return None
 
     raise InvalidResponse(f"GET {listing.path}", f"the list does not end after {PAGE_LIMIT} pages")
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache
 from typing import Any, Final, TypeVar, cast
@@ -137,9 +136,3 @@ def grant_of(response: Any) -> Grant:
 def holder_of(body: Any) -> Holder:
     client = object_of("client of a grant", object_of("grant", body).get("client"))
     return _parse(Holder, {**client, "access": body})
-
-
-def unique(items: Iterable[T]) -> bool:
-    """Whether all IDs are distinct."""
-    ids = [cast(Any, item).id for item in items]
-    return len(set(ids)) == len(ids)

@@ -33,6 +33,10 @@ class Rows(Generic[T]):
     weight: int = 0
     read_bytes: int = 0
 
+    def clear(self) -> None:
+        self.found = []
+        self.weight = self.read_bytes = 0
+
     def add(self, rows: Sequence[T], weight: int) -> None:
         """Add a page of `weight` bytes, or raise `ListTooLarge`."""
         self.found += rows

@@ -14,11 +14,12 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
-from .errors import Forbidden, InvalidResponse
+from .configuration import Configuration
+from .errors import InvalidResponse
 from .models import ApiKey, Claim, CreatedApiKey, User
-from .pagination import Paged, list_all, pattern
+from .pagination import NO_UNIQUE_COLUMN, Paged, list_all, pattern
 from .parsing import api_key_of, claims_of, created_api_key_of, object_of, user_of
-from .requests import Call, Caller, quoted
+from .requests import Call, quoted
 
 _USERS: Final = "/api/users"
 _KEYS: Final = "/api/api-keys"
@@ -26,10 +27,11 @@ _COOKIES: Final = ("__Host-access_token", "access_token")
 _LOGIN: Final = timedelta(minutes=1)
 
 
-class Users(Caller):
+class Users(Configuration):
     async def list_users(self, search: str = "") -> tuple[User, ...]:
         """List users, including `STATIC_KEY_OWNER`. `search` is not an exact match."""
-        return await list_all(self, Paged("list_users", _USERS, "username", search), user_of)
+        users = await list_all(self, Paged("list_users", _USERS, ("username",), search), user_of)
+        return tuple([await self._without_former_ldap_id(user) for user in users])
 
     async def find_user_named(self, username: str) -> User | None:
         """Find a user by username, ignoring case."""
@@ -37,15 +39,15 @@ class Users(Caller):
         return next((item for item in found if item.username.casefold() == username.casefold()), None)
 
     async def get_user(self, id: str) -> User:
-        return user_of(await self.request_json(Call("get_user", "GET", _user(id))))
+        return await self._user_from(Call("get_user", "GET", _user(id)))
 
     async def create_user(self, write: JsonObject) -> User:
         """Create a user. A taken username or email raises `AlreadyExists`, but a taken ID raises `ServerFailed`."""
-        return user_of(await self.request_json(Call("create_user", "POST", _USERS, body=write)))
+        return await self._user_from(Call("create_user", "POST", _USERS, body=write))
 
     async def update_user(self, id: str, write: JsonObject) -> User:
-        """Replace a user, resetting omitted fields. Raise `Forbidden` for an LDAP user."""
-        return user_of(await self.request_json(Call("update_user", "PUT", _user(id), body=write)))
+        """Replace a user, resetting omitted fields. For an LDAP user, the server stores only the locale."""
+        return await self._user_from(Call("update_user", "PUT", _user(id), body=write))
 
     async def has_users(self) -> bool:
         """Whether the server has a user. Until then, it lets anyone sign up as its administrator."""
@@ -56,20 +58,6 @@ class Users(Caller):
                 return True
             raise
         return False
-
-    async def verifies_all_emails(self) -> bool:
-        """Whether the server is configured to treat every email address as verified. False if the key may not ask."""
-        call = Call("get_application_configuration", "GET", "/api/application-configuration/all")
-        try:
-            settings = await self.request_json(call)
-        except Forbidden:  # the key lacks the scope config:read
-            return False
-        if not isinstance(settings, list):
-            raise InvalidResponse(call.request, "the response is not a list of settings")
-        return any(
-            isinstance(item, dict) and item.get("key") == "emailsVerified" and item.get("value") == "true"
-            for item in settings
-        )
 
     async def delete_user(self, id: str) -> None:
         """Delete a user and their API keys."""
@@ -98,11 +86,14 @@ class Users(Caller):
 
     async def list_api_keys(self, user_id: str) -> tuple[ApiKey, ...]:
         session = await self._session_of(user_id)
-        return await list_all(self, Paged("list_api_keys", _KEYS, "name", session=session), api_key_of)
+        return await list_all(self, Paged("list_api_keys", _KEYS, NO_UNIQUE_COLUMN, session=session), api_key_of)
 
     async def delete_api_key(self, user_id: str, id: str) -> None:
         session = await self._session_of(user_id)
         await self.request_json(Call("delete_api_key", "DELETE", f"{_KEYS}/{quoted(id)}", session=session))
+
+    async def _user_from(self, call: Call) -> User:
+        return await self._without_former_ldap_id(user_of(await self.request_json(call)))
 
     @cached_property
     def _sessions(self) -> dict[str, SecretText]:

@@ -339,7 +339,7 @@ class UserManagement(Model):
         False, doc="Whether email addresses count as verified."
     )
     require_user_email: Annotated[bool, Env("REQUIRE_USER_EMAIL")] = field(
-        True, doc="Whether every user needs a email address."
+        True, doc="Whether every user needs an email address."
     )
     allow_own_account_edit: Annotated[bool, Env("ALLOW_OWN_ACCOUNT_EDIT")] = field(
         True, doc="Whether users may change their own data; default: true.", default_in_schema=False

@@ -169,7 +169,11 @@ class Status(BoundStatus):
     disabled: bool | None = field(None, doc="Whether the user may not log in.")
     locale: str | None = field(None, doc="Language.")
     email_verified: bool | None = field(None, doc="Whether the email address was verified.")
-    ldap_id: str | None = field(None, alias="ldapID", doc="ID in the directory; such a user is read only.")
+    ldap_id: str | None = field(
+        None,
+        alias="ldapID",
+        doc="ID in the directory, while LDAP is enabled. Only the claims and locale of such a user are written.",
+    )
     custom_claims: tuple[Claim, ...] | None = field(
         None, doc="Claims in Pocket-ID.", list_type="map", list_map_keys=("key",)
     )

@@ -87,7 +87,11 @@ class Status(BoundStatus):
     name: str | None = field(None, doc="Name in Pocket-ID.")
     friendly_name: str | None = field(None, doc="Display name.")
     created_at: str | None = field(None, doc="When it was created.", format="date-time")
-    ldap_id: str | None = field(None, alias="ldapID", doc="ID in the directory; such a group is read only.")
+    ldap_id: str | None = field(
+        None,
+        alias="ldapID",
+        doc="ID in the directory, while LDAP is enabled. Only the claims of such a group are written.",
+    )
     total_user_count: int | None = field(None, doc="Number of members, including unmanaged ones.", format="int64")
     managed_user_ids: tuple[str, ...] | None = field(
         None,

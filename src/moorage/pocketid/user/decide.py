@@ -160,10 +160,14 @@ def user_exists(state: UserState) -> Decision[Plan]:
 
 def settings_are_current(state: UserState) -> Decision[Plan]:
     user = state.found
-    if user is None or user.ldap_id:
+    if user is None:
         return None
-    wrong = drifted(state)
+    wrong = tuple(name for name in drifted(state) if not _is_from_directory(user, name))
     return Update(user.id, wrong) if wrong else None
+
+
+def _is_from_directory(user: User, field: str) -> bool:
+    return bool(user.ldap_id) and field != "locale"
 
 
 def drifted(state: UserState) -> tuple[str, ...]:
@@ -207,14 +211,15 @@ def data_is_written(state: UserState) -> Decision[Plan]:
 
 
 def directory_agrees(state: UserState) -> Decision[Plan]:
-    """Report drift on an LDAP user, for whom only claims can be written."""
-    wrong = drifted(state) if state.found is not None and state.found.ldap_id else ()
-    if not wrong or state.found is None:
+    """Report drift on an LDAP user, for whom only claims and the locale can be written."""
+    user = state.found
+    if user is None:
         return None
-    message = (
-        f"the directory (LDAP) manages user {state.found.username!r}:"
-        f" {', '.join(wrong)} differ; change them there, and here to match"
-    )
+
+    fields = ", ".join(name for name in drifted(state) if _is_from_directory(user, name))
+    if not fields:
+        return None
+    message = f"the directory (LDAP) manages user {user.username!r}: change {fields} there, and here to match"
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
 
 

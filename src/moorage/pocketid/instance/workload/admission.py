@@ -167,6 +167,14 @@ def _email_verification(instance: PocketIDInstance) -> Iterator[Finding]:
             " spec.smtp, or use optional"
         )
 
+    skips_verification = env.get("EMAILS_VERIFIED") == "true" or env.get("REQUIRE_USER_EMAIL") == "false"
+    if env.get("EMAIL_VERIFICATION") == "required" and skips_verification:
+        yield (
+            "spec.emailNotifications.verificationMode: required contradicts addresses that are optional or count as"
+            " verified, and Pocket-ID may refuse it; in spec.userManagement, set requireUserEmail: true and"
+            " emailsVerified: false"
+        )
+
 
 def _templates(instance: PocketIDInstance) -> Iterator[Finding]:
     """Check that templates merge and do not override selectors or reserved variables."""
