@@ -815,6 +815,149 @@ systems:
       - get
       - update
       - patch
+    rulesWithoutDeploying:
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidinstances
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidinstances/status
+      verbs:
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidinstances/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidusers
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidusers/status
+      verbs:
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidusers/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidusergroups
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidusergroups/status
+      verbs:
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidusergroups/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidapis
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidapis/status
+      verbs:
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidapis/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidoidcclients
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidoidcclients/status
+      verbs:
+      - patch
+    - apiGroups:
+      - pocketid.internal
+      resources:
+      - pocketidoidcclients/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - ''
+      resources:
+      - secrets
+      verbs:
+      - get
+      - list
+      - watch
+      - create
+      - patch
+      - update
+      - delete
+    - apiGroups:
+      - ''
+      resources:
+      - configmaps
+      verbs:
+      - get
+    - apiGroups:
+      - ''
+      resources:
+      - events
+      verbs:
+      - get
+      - create
+      - patch
+    - apiGroups:
+      - admissionregistration.k8s.io
+      resources:
+      - mutatingwebhookconfigurations
+      - validatingwebhookconfigurations
+      resourceNames:
+      - moorage
+      verbs:
+      - get
+      - update
+      - patch
   delegation:
     group: delegation.moorage.internal
     kinds:

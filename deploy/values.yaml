@@ -58,6 +58,9 @@ webhooks:
 
 # Defaults for Pocket-ID resources. A variable of the same purpose in `env` takes priority.
 operator:
+  # Set this to false if every PocketIDInstance has spec.external. The Pocket-ID system then gets no rights to Deployments,
+  # StatefulSets, Services, volume claims, HTTPRoutes or Pods.
+  deployPocketId: true
   # Whether clients without spec.logo.autoGenerate get the default logos. Uploaded logos are kept.
   autoGenerateLogos: true
   # {{name}} is the client's spec.logo.nameOverride or its name. "" disables that side.

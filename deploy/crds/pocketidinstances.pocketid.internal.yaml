@@ -1549,7 +1549,7 @@ spec:
                     default: false
                   requireUserEmail:
                     type: boolean
-                    description: Whether every user needs a email address.
+                    description: Whether every user needs an email address.
                     default: true
                   allowOwnAccountEdit:
                     type: boolean

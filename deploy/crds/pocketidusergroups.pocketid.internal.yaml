@@ -385,7 +385,7 @@ spec:
                 format: date-time
               ldapID:
                 type: string
-                description: ID in the directory; such a group is read only.
+                description: ID in the directory, while LDAP is enabled. Only the claims of such a group are written.
               totalUserCount:
                 type: integer
                 format: int64

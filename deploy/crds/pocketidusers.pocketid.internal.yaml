@@ -688,7 +688,7 @@ spec:
                 description: Whether the email address was verified.
               ldapID:
                 type: string
-                description: ID in the directory; such a user is read only.
+                description: ID in the directory, while LDAP is enabled. Only the claims and locale of such a user are written.
               customClaims:
                 type: array
                 items:

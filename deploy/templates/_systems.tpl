@@ -1,6 +1,7 @@
 {{- /* The names, kinds, API groups and RBAC rules of the systems that `systems` and `kinds` select, as YAML. */}}
 {{- define "moorage.selected" -}}
 {{- $names := list }}{{ $kinds := list }}{{ $groups := list }}{{ $rules := list }}{{ $everything := not .Values.kinds }}
+{{- $externalOnly := not (dig "deployPocketId" true (.Values.operator | default dict)) }}
 {{- range $name, $system := (.Files.Get "systems.yaml" | fromYaml).systems }}
   {{- $enabled := dig $name true ($.Values.systems | default dict) }}
   {{- $everything = and $everything $enabled }}
@@ -12,7 +13,7 @@
       {{- $names = append $names $name }}
       {{- $kinds = append $kinds . }}
       {{- $groups = append $groups $system.group }}
-      {{- $rules = concat $rules $system.rules }}
+      {{- $rules = concat $rules (ternary $system.rulesWithoutDeploying $system.rules (and $externalOnly (eq $name "pocketid"))) }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -345,6 +345,23 @@ def test_one_system_gets_only_its_own_rules_webhooks_and_controllers(system):
     assert [word for word in container(documents)["args"] if "--systems" in word] == [f"--systems={system.name}"]
 
 
+def test_external_pocketid_gets_no_rights_to_workloads():
+    def granted(*settings):
+        documents = rendered(*NO_OPERATOR, "systems.pocketid=true", "operator.deployPocketId=false", *settings)
+        roles = (item for item in documents if item["kind"] == "ClusterRole")
+        role = next(item for item in roles if item["metadata"]["name"] == "moorage-operator")
+        return {name for rule in role["rules"] for name in rule["resources"] if not name.startswith("pocketid")}
+
+    assert granted() == {
+        "secrets",
+        "configmaps",
+        "events",
+        "mutatingwebhookconfigurations",
+        "validatingwebhookconfigurations",
+    }
+    assert "deployments" in granted("systems.keystone=true")
+
+
 def test_a_namespaced_installation_has_cluster_wide_rules_only_for_cluster_scoped_kinds():
     named = {(item["kind"], item["metadata"]["name"]): item for item in rendered("watchNamespace=openstack")}
 

@@ -6,10 +6,12 @@ import json
 from pathlib import Path
 from typing import Any
 
+from moorage import pocketid
 from moorage.app.systems import KINDS, SYSTEMS
 from moorage.delegation.config import section_models
 from moorage.delegation.models import SERVICE_TYPE_PATTERN
 from moorage.openstack.external.kinds import REFERENCED
+from moorage.pocketid.rbac import DEPLOYING
 from moorage.runtime.install import rules, to_yaml
 
 SCHEMA = Path(__file__).resolve().parents[2] / "deploy" / "values.schema.json"
@@ -30,6 +32,9 @@ def systems() -> str:
         }
         for system in SYSTEMS
     }
+    for_external = rules(pocketid.KINDS, (item for item in pocketid.RULES if item not in DEPLOYING))
+    found[pocketid.SYSTEM.name]["rulesWithoutDeploying"] = for_external
+
     cluster_scoped = ["mutatingwebhookconfigurations", *(kind.plural for kind in REFERENCED if not kind.namespaced)]
     return to_yaml([{"systems": found, "clusterScoped": cluster_scoped}])
 

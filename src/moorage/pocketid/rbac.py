@@ -13,9 +13,7 @@ from moorage.runtime.install import Access
 _APPLIED: Final = ("get", "list", "watch", "create", "patch")
 """Server-side apply needs `create` for new objects."""
 
-ACCESS: Final = (
-    Access("", ("secrets",), ("get", "list", "watch", "create", "patch", "update", "delete")),
-    Access("", ("configmaps",), ("get",)),
+DEPLOYING: Final = (
     Access("", ("services",), _APPLIED),
     # Where OwnerReferencesPermissionEnforcement is on, as on OpenShift, changing a claim's owner needs `delete`.
     Access("", ("persistentvolumeclaims",), (*_APPLIED, "delete")),
@@ -24,4 +22,11 @@ ACCESS: Final = (
     Access("apps", ("deployments",), _APPLIED),
     Access("apps", ("statefulsets",), ("get", "create", "patch")),
     Access("gateway.networking.k8s.io", ("httproutes",), ("get", "create", "patch", "delete")),
+)
+"""Needed only for instances without `spec.external`."""
+
+ACCESS: Final = (
+    Access("", ("secrets",), ("get", "list", "watch", "create", "patch", "update", "delete")),
+    Access("", ("configmaps",), ("get",)),
+    *DEPLOYING,
 )

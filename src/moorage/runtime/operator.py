@@ -134,7 +134,9 @@ class Operator:
     def __post_init__(self) -> None:
         self._election = self._candidate(self.options.leadership)
         self._reflectors = {rt: self._reflector(rt) for rt in self._cached_types()}
+        required = set(self._cached_types(with_optional=False))
         for rt, reflector in self._reflectors.items():
+            reflector.is_optional = rt not in required
             reflector.on_failure = self.metrics.watch_observer(rt.group_resource)
         for spec in self.specs:
             for index in spec.indices:
@@ -159,11 +161,11 @@ class Operator:
         resolver = ServiceResolver(self._cluster_ip) if self.options.local else None
         return Sessions(resolver=resolver, fence=self._may_write, allowed=self.options.allowed)
 
-    def _cached_types(self) -> Iterable[ResourceType]:
+    def _cached_types(self, *, with_optional: bool = True) -> Iterable[ResourceType]:
         for spec in self.specs:
             yield spec.kind.resource
-            yield from (watch.resource for watch in spec.watches)
-            yield from (index.resource for index in spec.indices)
+            used = (*(watch.resource for watch in spec.watches), *(index.resource for index in spec.indices))
+            yield from (rt for rt in used if with_optional or rt not in spec.optional_types)
         yield from (item.kind.resource for item in self.options.admissions)
         if self.options.local:
             yield SERVICES

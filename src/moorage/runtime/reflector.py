@@ -18,7 +18,7 @@ import structlog
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.kube.client import Client, follow
-from moorage.kube.errors import ApiError, ConnectionFailed, Expired, NotFound
+from moorage.kube.errors import ApiError, ConnectionFailed, Expired, Forbidden, NotFound
 from moorage.kube.watch import WatchEvent, WatchSilent, scope
 
 from .tasks import first_of
@@ -36,6 +36,10 @@ class Reflector:
         self.backoff = Backoff(base=0.2, cap=30.0, jitter=0.5)
         self.on_failure: Callable[[str], None] = lambda _cause: None
         """Called with "silent" or "error" whenever the cache may have fallen behind."""
+        self.is_optional = False
+        """Whether the cache counts as synced although RBAC forbids the list. Readers must then check `denial`."""
+        self.denial = ""
+        """The API server's message, while it forbids listing an optional type."""
         self._client = client
         self._scope = scope(resource, namespace, labels=labels)
         self._objects: dict[Key, JsonObject] = {}
@@ -143,14 +147,24 @@ class Reflector:
                 else:
                     self._report(error)
             except (ApiError, ConnectionFailed) as error:
-                self._report(error)
                 failures += 1
+                if self.is_optional and isinstance(error, Forbidden):
+                    self._accept_denial(error)
+                    _resolve(relisted, succeeded=True)
+                else:
+                    self._report(error)
             except Exception:  # noqa: BLE001  an unexpected response must not stop the reflector
                 _log.exception("bug in a reflector", resource=self.resource.group_resource)
                 failures += 1
 
             _resolve(relisted, succeeded=False)
             await asyncio.sleep(self.backoff.delay(failures, random.random()))  # noqa: S311
+
+    def _accept_denial(self, error: Forbidden) -> None:
+        if not self.denial:
+            _log.info("continuing without an optional type", resource=self.resource.group_resource, why=error.message)
+        self.denial = error.message or str(error)
+        self.synced.set()
 
     def _clear(self) -> None:
         """Count as synced and empty. The objects may have been deleted with their CRD while the watch was down."""
@@ -189,6 +203,7 @@ class Reflector:
                 items += map(self._received, page.items)
                 version = page.resource_version
         self._replace(items, _number(version))
+        self.denial = ""
         self.synced.set()
         return version
 

@@ -175,6 +175,8 @@ class ControllerSpec(Generic[State, Plan]):
         apply: performs one plan and returns the updated state.
         report: pure; returns conditions, status fields and events.
         watches: other types to watch.
+        optional_types: watched types that RBAC may forbid. The operator starts without them, unless another controller
+            needs them, and `observe` must check `Reflector.denial`.
         inherited_finalizers: those of a previous operator, which are removed once the object is deleted and finalized.
         rounds: the most plans per reconcile.
         protect: makes data safe from other tools, before any other write to a child. It gets the stored object, which
@@ -208,3 +210,4 @@ class ControllerSpec(Generic[State, Plan]):
     server: Callable[[JsonObject, Caches], str] = lambda _obj, _caches: ""
     reconcile_probes: Callable[[JsonObject], bool] = lambda _obj: False
     forget_reads: Callable[[ReconcileContext, JsonObject], None] | None = None
+    optional_types: tuple[ResourceType, ...] = ()

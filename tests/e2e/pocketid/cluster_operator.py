@@ -47,8 +47,8 @@ def _install(api: Kubernetes, folder: Path) -> str:
 
 
 @contextmanager
-def operator(api: Kubernetes, folder: Path) -> Iterator[Operator]:
-    """One replica, without webhooks."""
+def operator(api: Kubernetes, folder: Path, *arguments: str) -> Iterator[Operator]:
+    """One replica, without webhooks. `arguments` go to `moorage run`."""
     token = _install(api, folder)
     assert json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["sub"].endswith(":moorage-system:moorage")
     kubeconfig = write_kubeconfig(folder / "run.kubeconfig", api.url, token)
@@ -63,7 +63,7 @@ def operator(api: Kubernetes, folder: Path) -> Iterator[Operator]:
         str(kubeconfig),
     ]
     binds = ["--metrics-bind", f"127.0.0.1:{free_port()}", "--health-bind", f"127.0.0.1:{free_port()}"]
-    started = Operator(Command("run", [*argv, *binds], folder))
+    started = Operator(Command("run", [*argv, *binds, *arguments], folder))
     started.start()
     try:
         yield started

@@ -32,7 +32,7 @@ from .observe import observe
 from .report import report
 from .state import InstanceState, Plan
 from .workload.claims import PRUNING, retain_all
-from .workload.observe import claim, generated_secrets, referenced_secrets
+from .workload.observe import OPTIONAL_TYPES, claim, generated_secrets, referenced_secrets
 
 BY_SECRET: Final = "pocketid-instance-by-secret"  # noqa: S105 - the name of an index
 BY_CLAIM: Final = "pocketid-instance-by-claim"
@@ -79,6 +79,7 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     reconcile_probes=lambda _instance: True,
     protect=PRUNING.annotate,
     safeguard=retain_all,
+    optional_types=OPTIONAL_TYPES,
     watches=(
         *PRUNING.watches,
         Watch(SECRETS, by_index(KIND.resource, BY_SECRET, _own_name)),

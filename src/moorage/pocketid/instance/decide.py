@@ -29,6 +29,8 @@ def decide(state: InstanceState) -> Plan | Outcome | Finalized:
 
 def _decisions(state: InstanceState) -> Iterator[Decision]:
     """Start the workload, then probe the server, then expose it."""
+    yield operator_may_deploy(state)
+
     deployed = state.deployed
     if deployed is not None:
         yield claims_are_retained(state, deployed)
@@ -39,6 +41,20 @@ def _decisions(state: InstanceState) -> Iterator[Decision]:
     yield cast(Decision, first_result(RULES, state))
     if deployed is not None:
         yield from (rule(state, deployed) for rule in POST_START_RULES)
+
+
+def operator_may_deploy(state: InstanceState) -> Decision:
+    """Wait for missing rights. So does the deletion of a server that has run, because it could delete the volume."""
+    status = state.instance.status
+    has_run = bool(status.version or status.static_api_key_secret_name)
+    if not state.missing_right or (state.instance.metadata.deletion_timestamp and not has_run):
+        return None
+
+    message = (
+        f"the operator lacks the rights to deploy a server: {state.missing_right}. Set the chart value"
+        " operator.deployPocketId to true, or declare a server that runs elsewhere with spec.external"
+    )
+    return Waiting("MissingPermission", message, after=REFUSED_POLL)
 
 
 def api_key_exists(state: InstanceState) -> Decision:

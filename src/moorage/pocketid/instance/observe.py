@@ -30,7 +30,7 @@ from moorage.runtime.projection import rolled_out
 
 from .dependents import dependents_of, keys_for, namespaces_of_dependents
 from .state import Dependents, FailureKind, InstanceState, ProbeFailure, ProbeResult
-from .workload.observe import children
+from .workload.observe import children, missing_right
 from .workload.pods import tls_secret_name
 from .workload.render import address
 
@@ -47,18 +47,19 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
     instance = KIND.parse(obj)
     inherited = namespaces_to_record(obj, lambda: namespaces_of_dependents(ctx, key))
     is_external = instance.spec.external is not None
-    deployed = None if is_external else await children(ctx, instance)
+    denial = "" if is_external else missing_right(ctx)
+    deployed = None if is_external or denial else await children(ctx, instance)
 
     workload = deployed.child(instance.spec.deployment_type, instance.metadata.name) if deployed else None
     tls_secret = tls_secret_name(workload["spec"]["template"]) if workload else None
 
-    runs = deployed is None or rolled_out(workload)
+    runs = is_external or rolled_out(workload)
     fault, probe = await _observe_server(ctx, obj) if runs else ("", None)
     responds = isinstance(probe, Version)
 
     return InstanceState(
         instance,
-        instance_info(obj).url if is_external else address(instance, serves_tls=bool(tls_secret)),
+        instance_info(obj).url if deployed is None else address(instance, serves_tls=bool(tls_secret)),
         fault,
         probe,
         settings().resync,
@@ -72,6 +73,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         namespace_warning=unlisted_warning(obj, inherited),
         has_users=await _has_users(ctx, obj) if responds and not is_external else None,
         tls_secret=tls_secret,
+        missing_right=denial,
     )
 
 

@@ -32,7 +32,7 @@ REASONS: Final = {
         "SecretNotFound", "EncryptionKeyInvalid", "EncryptionKeyLost", "EncryptionKeyChanged", "VolumeClaimNotFound",
         "VolumeFixed", "ImageNotSet", "DowngradeRefused", "TemplateInvalid", "ForeignObject", "WriteRefused",
         "DeploymentUnavailable", "RouteUnavailable", "DeletionBlocked", "Deleting", "TakeoverBlocked",
-        "LDAPIdentifierMissing", "InvalidSettings", "ChangeHeldBack",
+        "LDAPIdentifierMissing", "InvalidSettings", "ChangeHeldBack", "MissingPermission",
     )
 }  # fmt: skip
 """Condition reasons, for the generated reference."""

@@ -155,10 +155,11 @@ class InstanceState:
     Args:
         fault: why no REST client could be built.
         probe: None if the server was not contacted.
-        deployed: None for an external server.
+        deployed: None for an external server, or with `missing_right`.
         inherited_namespaces, namespace_warning: those that are allowed although the spec omits `allowedNamespaces`.
         has_users: whether a deployed server has a user, or None if that is unknown.
         tls_secret: the Secret whose certificate the deployed workload serves.
+        missing_right: why the operator cannot read the children of a deployed server.
     """
 
     instance: PocketIDInstance
@@ -176,6 +177,7 @@ class InstanceState:
     namespace_warning: str = ""
     has_users: bool | None = None
     tls_secret: str | None = None
+    missing_right: str = ""
 
     @property
     def server_is_gone(self) -> bool:

@@ -29,10 +29,17 @@ from .kinds import HTTP_ROUTES, KINDS
 from .pod_inputs import missing_pod_inputs
 from .render import route_name
 
-WATCHED: Final = (SECRETS, PVCS, SERVICES, DEPLOYMENTS)
+OPTIONAL_TYPES: Final = (DEPLOYMENTS, SERVICES, PVCS)
+"""An operator that serves only external instances may lack the rights to these."""
+WATCHED: Final = (SECRETS, *OPTIONAL_TYPES)
 
 _MIN_REDACTED_LENGTH: Final = 4
 """Redacting shorter values would make messages unreadable."""
+
+
+def missing_right(ctx: ReconcileContext) -> str:
+    """Return the API server's refusal to list a type of child, or "". The cache of that type proves nothing."""
+    return next(filter(None, (ctx.cache.reflector(rt).denial for rt in OPTIONAL_TYPES)), "")
 
 
 async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> WorkloadState:
