@@ -157,7 +157,7 @@ spec:
                   secretUUID:
                     type: string
                     description: 'Lowercase UUID of the libvirt secret that holds the key on the hypervisors; default: the
-                      cluster''s FSID.'
+                      cluster''s FSID. Each Ceph user needs its own.'
                     pattern: ^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$
                 required:
                 - pool

@@ -1088,6 +1088,27 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
                         x-kubernetes-map-type: granular
+                  imageConversion:
+                    type: object
+                    description: 'Disk space for image conversion. Default: the node''s disk, which one-machine mode always
+                      uses.'
+                    properties:
+                      sizeGiB:
+                        type: integer
+                        format: int32
+                        description: Size of the claim. Allow twice the largest image's virtual size for each copy that runs
+                          at once.
+                        minimum: 1
+                        maximum: 65536
+                        example: 200
+                      storageClassName:
+                        type: string
+                        description: 'Default: the cluster''s default class. It must not depend on this Cinder.'
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    required:
+                    - sizeGiB
                   migrateTo:
                     type: array
                     items:

@@ -112,3 +112,53 @@ def test_jobs_inherit_the_scheduler_resources_without_defaults():
     for pod in pods("Job", "CronJob", scheduler={"deployment": {"resources": resources}}):
         assert pod["containers"][0]["resources"] == resources
         assert "imagePullPolicy" not in pod["containers"][0]
+
+
+def test_only_volume_services_get_the_claim_for_image_conversion():
+    declared = {"imageConversion": {"sizeGiB": 200, "storageClassName": "local"}}
+    [(pod, volume)] = (
+        (pod, volume)
+        for pod in pods("Deployment", volume=declared)
+        for volume in pod["volumes"]
+        if "ephemeral" in volume
+    )
+    [service] = pod["containers"]
+    claim = volume["ephemeral"]["volumeClaimTemplate"]["spec"]
+
+    assert service["name"] == "cinder-volume"
+    assert {"name": volume["name"], "mountPath": "/var/lib/cinder/conversion"} in service["volumeMounts"]
+    assert (claim["resources"]["requests"]["storage"], claim["storageClassName"]) == ("200Gi", "local")
+
+
+@pytest.mark.parametrize(
+    ("section", "key", "value", "is_refused"),
+    [
+        ("DEFAULT", "image_conversion_dir", "/mnt/scratch", True),
+        ("DEFAULT", "image_conversion_dir", "/tmp/../mnt", True),
+        ("DEFAULT", "image_conversion_dir", "/var/lib/cinder2", True),
+        ("oslo_concurrency", "lock_path", "/var/lock/cinder", True),
+        ("DEFAULT", "image_conversion_dir", "$state_path/images", False),
+        ("DEFAULT", "image_conversion_dir", "/tmp", False),
+    ],
+)
+def test_directory_that_the_pods_cannot_write_is_refused(section, key, value, is_refused):
+    errors = [item.path for item in linted(extraConfig={section: {key: value}}).findings if item.severity == "error"]
+
+    assert errors == [f"spec.extraConfig[{section}][{key}]"] * is_refused
+
+
+def test_stored_directory_only_draws_a_warning():
+    [cinder] = example("cinder/40-cinder.yaml")
+    cinder["spec"]["extraConfig"] = {"DEFAULT": {"image_conversion_dir": "/mnt/scratch"}}
+
+    found = lint([("", 0, cinder)], [cinder], SYSTEM.admissions).findings
+
+    assert [item.severity for item in found if "image_conversion_dir" in item.path] == ["warning"]
+
+
+def test_claim_that_would_stay_unused_is_refused():
+    found = linted(
+        volume={"imageConversion": {"sizeGiB": 1}}, extraConfig={"DEFAULT": {"image_conversion_dir": "/tmp"}}
+    )
+
+    assert [item.path for item in found.findings if item.severity == "error"] == ["spec.volume.imageConversion"]

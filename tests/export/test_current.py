@@ -73,6 +73,8 @@ OIDCScope "openid email profile"
 {more}"""
 
 
+UUID = "11111111-1111-1111-1111-111111111111"
+OTHER_USER = f"[own]\nvolume_driver = x.RBDDriver\nrbd_user = own\nrbd_secret_uuid = {UUID}"
 CONFLICTS = {
     "OIDCSettingChanged": [("plain", OIDC, "site.conf", own_oidc(f"OIDCClientSecret {PASSWORD}"))],
     "LoginRestrictionDropped": [(HELM, OIDC, "own.yaml", {"conf": {"wsgi_keystone": own_oidc("Require claim a:b")}})],
@@ -128,6 +130,19 @@ CONFLICTS = {
         (HELM, rbd(), "values.yaml", {"conf": {"backends": {"rbd1": {"rbd_pool": "own"}}}}),
     ],
     "CephClusterDiffers": [(KOLLA, rbd(), "config/cinder/ceph.conf", "[global]\n\tmon host = 192.0.2.10:6789")],
+    "DataPoolInherited": [
+        (
+            KOLLA,
+            rbd(),
+            f"config/{folder}/ceph.conf",
+            f"[global]\nmon_host = 192.0.2.1\n[{section}]\n{option} = hdd-data",
+        )
+        for folder, section, option in (
+            ("cinder", "client.cinder", "rbd default data pool"),
+            ("cinder/cinder-volume", "client", "rbd_default_data_pool"),
+        )
+    ],
+    "LibvirtSecretShared": [("plain", rbd(secretUUID=UUID), "cinder.conf", OTHER_USER)],
     "NovaKeyringMissing": [(KOLLA, rbd(user="fast"), "globals.yml", {"glance_backend_ceph": True})],
     "NFSInCluster": [
         ("plain", nfs(), "cinder.conf", "[DEFAULT]\ncluster = ha"),

@@ -152,3 +152,39 @@ def test_monitors_in_a_template_are_no_other_cluster(run):
     loop = "[global]\nmon host = {% for host in groups.ceph %}{{ host }},{% endfor %}\n"
 
     assert reasons(run(rbd(), WITH_CEPH | {"config/cinder/ceph.conf": loop})) == []
+
+
+@pytest.mark.parametrize("layout", ["plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso"])
+def test_no_step_stores_two_keys_in_one_libvirt_secret(tmp_path, layout):
+    documents = [*rbd("hdd", user="hdd"), *rbd("ssd", user="ssd", pool="ssd")]
+
+    result = export(tmp_path, documents, layout, "--accept", "LibvirtSecretShared")
+
+    assert reasons(result) == ["LibvirtSecretShared"]
+    assert re.findall(r"with the key of client\.(\w+)", steps(result)) == ["hdd"]
+
+
+def test_new_backend_cannot_take_the_secret_of_an_earlier_one(run):
+    earlier = [*rbd(), *rbd("ssd", user="ssd", pool="ssd")]
+    assert reasons(run(earlier, WITH_CEPH)) == []
+
+    assert reasons(run([*earlier, *rbd("archive", user="archive", pool="archive")])) == ["LibvirtSecretShared"]
+
+
+def test_inherited_data_pool_stops_only_a_new_backend(run):
+    name = "config/cinder/ceph.conf"
+    cloud = WITH_CEPH | {name: WITH_CEPH[name] + "[client.cinder]\nrbd default data pool = hdd-data\n"}
+    assert reasons(run(rbd(), cloud)) == ["DataPoolInherited"]
+
+    run(rbd(), {}, "--accept", "DataPoolInherited")
+    again = run(rbd())
+    assert reasons(again) == []
+    assert "hdd-data" in again.process.stderr
+
+
+@pytest.mark.parametrize("fields", [{"clusterName": "ssd"}, {"user": "ssd"}, {"pool": "hdd-data"}])
+def test_data_pool_that_does_not_apply_is_no_conflict(run, fields):
+    name = "config/cinder/ceph.conf"
+    cloud = WITH_CEPH | {name: WITH_CEPH[name] + "[client.cinder]\nrbd default data pool = hdd-data\n"}
+
+    assert reasons(run(rbd(**fields), cloud)) == []

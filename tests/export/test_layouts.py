@@ -283,7 +283,8 @@ def test_kolla_first_ceph_backend_gives_nova_its_keyring(tmp_path):
 
 def test_kolla_libvirt_secret_is_only_for_its_user(tmp_path):
     uuid = "11111111-1111-1111-1111-111111111111"
-    documents = [*rbd("a"), *rbd("b", user="b"), *rbd("c", clusterName="c"), *rbd("d", secretUUID=uuid)]
+    other_cluster = rbd("c", clusterName="c", monitors=["192.0.2.3"])
+    documents = [*rbd("a"), *rbd("b", user="b"), *other_cluster, *rbd("d", secretUUID=uuid)]
     template = export(tmp_path, documents, "kolla-ansible").files["config/cinder/cinder-volume.conf"]
     conf = jinja(template, cinder_rbd_secret_uuid="kolla")
     found = [read_options(tmp_path, conf, name, "rbd_secret_uuid")["rbd_secret_uuid"] for name in "abcd"]

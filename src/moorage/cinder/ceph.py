@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import base64
+import re
 import struct
+from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.meta import JsonObject
@@ -18,6 +20,7 @@ CONFIG_DIR: Final = "/etc/ceph"
 CONNECT_TIMEOUT: Final = {"name": "CEPH_ARGS", "value": "--client_mount_timeout=15"}
 """Bounds the connections that os-brick opens to move or back up a volume. Each blocks the whole service, by default for
 five minutes, and some refused logins look like an unreachable monitor."""
+_DEFAULT_PORT: Final = re.compile(r":(3300|6789)\Z")
 _HEADER: Final = struct.Struct("<HIIH")
 """A key's type, creation time in seconds and nanoseconds, and length."""
 _LENGTHS: Final = {1: 16, 2: 32}
@@ -61,6 +64,16 @@ def _hint(text: bytes) -> str:
     if _is_key(_decoded(text).strip()):
         return ": it is encoded twice; put the key in stringData, or encode it once for data"
     return ""
+
+
+def monitor_names(monitors: Iterable[object]) -> set[str]:
+    """Normalize addresses, so that two lists of one cluster's monitors can be compared."""
+    return {_DEFAULT_PORT.sub("", str(item).lower()) for item in monitors}
+
+
+def libvirt_secret(uuid: str | None, monitors: Iterable[object]) -> set[str]:
+    """Identify a libvirt secret by its UUID. The default is the cluster's FSID, for which each monitor stands."""
+    return {uuid} if uuid else {f"fsid/{monitor}" for monitor in monitor_names(monitors)}
 
 
 def config_name(pool: CephPool) -> str:

@@ -425,6 +425,7 @@ UNJUDGED = {
         ),
         "without them, Cinder caches no images, moves no volumes and has more guards": """internalTenant.projectID
             internalTenant.userID volume.migrateTo disabledPatches""",
+        "it holds only temporary copies of images": under("volume.imageConversion", "sizeGiB storageClassName"),
         "they concern only the rows of deleted resources": under("dbPurge", "retentionDays schedule suspend"),
         "it only names files in the pod": "backup.ceph.clusterName",
     },

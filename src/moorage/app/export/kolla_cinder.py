@@ -13,7 +13,7 @@ from moorage.render.ini import encode, render_ini
 
 from . import volume_parts
 from .current.deployment import Deployment, Source
-from .current.files import monitors
+from .current.files import default_data_pool, monitors
 from .current.values import JINJA_OPENING, Value
 from .kolla_files import CONFIG, copied, jinja_literal, merged, require_release
 from .manifests import to_yaml
@@ -57,6 +57,7 @@ def layout(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
 
     if pools := volume_parts.pools(backends):
         yield from ceph_files(backends, current)
+        yield from inherited_data_pools(backends, current)
         yield from _first_ceph_output(pools, current)
         yield from other_users(pools, current)
     yield from host_steps(backends, current)
@@ -177,7 +178,7 @@ def _cluster_file(cluster: str, config: str, current: Deployment) -> Output:
 
     instruction = (
         f"Copy to {CONFIG}/{name}. If the cloud has a cluster named {cluster}, keep its file, and make sure that it"
-        " is the same cluster."
+        " is the same cluster and sets no `rbd default data pool`."
     )
     yield File(f"config/{name}", config.encode(), instruction)
 
@@ -246,23 +247,47 @@ def nova_keyring(pools: Sequence[CephFiles], current: Deployment, added: JsonObj
         yield Conflict(Reason.NOVA_KEYRING_MISSING, place, why)
 
 
-def libvirt_steps(backends: Sequence[VolumeBackend], current: Deployment, added: JsonObject) -> Iterator[Step]:
+def libvirt_steps(
+    backends: Sequence[VolumeBackend], current: Deployment, added: JsonObject, earlier: Sequence[VolumeBackend] = ()
+) -> Iterator[Step | Conflict]:
     """Yield the steps that define libvirt secrets for the Ceph backends.
 
-    Only a backend that cannot use kolla-ansible's own secret needs another one.
+    Only a backend that cannot use kolla-ansible's own secret needs another one. `earlier` backends have theirs already.
     """
+    tools_keyring = libvirt_keyring(current, added)
+    conflicts = volume_parts.shared_secrets([*earlier, *backends], current, tools_keyring)
+
     for backend in backends:
         if not isinstance(files := backend.storage, CephFiles):
             continue
 
-        [step] = volume_parts.hypervisor_steps([backend])
-        if has_ceph(current) is None and not files.rbd.secret_uuid:
+        step = volume_parts.libvirt_step(backend, files)
+        if backend.name in conflicts:
+            yield conflicts[backend.name]
+        elif has_ceph(current) is None and not files.rbd.secret_uuid:
             yield Step(
                 f"If ceph_cluster is {files.rbd.cluster_name} and ceph_cinder_user is {files.rbd.user}, skip this step:"
                 f" kolla-ansible defines the libvirt secret, with the UUID cinder_rbd_secret_uuid. {step.instruction}"
             )
-        elif files.rbd.secret_uuid or files.keyring_name != libvirt_keyring(current, added):
+        elif not volume_parts.uses_tools_secret(files, tools_keyring):
             yield step
+
+
+def inherited_data_pools(backends: Sequence[VolumeBackend], current: Deployment) -> Iterator[Conflict]:
+    """Find the backends whose data the cloud's own Ceph file would send to another pool."""
+    for backend in backends:
+        if not isinstance(files := backend.storage, CephFiles):
+            continue
+
+        rbd = files.rbd
+        for folder in ("cinder", "cinder/cinder-volume"):
+            source = current.file(f"{folder}/{rbd.cluster_name}.conf")
+            if source and (pool := default_data_pool(source, rbd.user)) not in ("", rbd.pool):
+                why = (
+                    f"`rbd default data pool` would store the data of backend {backend.name} in {pool}, and only its"
+                    f" headers in {rbd.pool}; set spec.rbd.clusterName to a new name, which gives it a file of its own"
+                )
+                yield Conflict(Reason.DATA_POOL_INHERITED, source.label, why)
 
 
 def other_users(pools: Sequence[CephFiles], current: Deployment) -> Output:

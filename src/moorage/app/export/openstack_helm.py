@@ -48,7 +48,7 @@ def layout(cloud: Cloud) -> Output:
         yield from _cinder(cloud.volumes, cloud.current)
         names = ",".join(backend.name for backend in cloud.volumes)
         yield Step(f"Append {names} to conf.cinder.DEFAULT.enabled_backends in your own values. Its default is rbd1.")
-    yield from volume_parts.volume_steps(cloud.volumes)
+    yield from volume_parts.volume_steps(cloud.volumes, cloud.current)
 
 
 def upgrade_notes(out: Path) -> Iterator[Note]:

@@ -12,10 +12,12 @@ class Reason(StrEnum):
     BACKEND_REPLACED = "BackendReplaced"
     CALLBACK_REPLACED = "CallbackReplaced"
     CEPH_CLUSTER_DIFFERS = "CephClusterDiffers"
+    DATA_POOL_INHERITED = "DataPoolInherited"
     DOMAIN_ACCESS_CHANGED = "DomainAccessChanged"
     DOMAIN_REPLACED = "DomainReplaced"
     DOMAINS_IGNORED = "DomainsIgnored"
     KEYRING_REPLACED = "KeyringReplaced"
+    LIBVIRT_SECRET_SHARED = "LibvirtSecretShared"  # noqa: S105 - a name
     LOGIN_PATH_REPLACED = "LoginPathReplaced"
     LOGIN_RESTRICTION_DROPPED = "LoginRestrictionDropped"
     MAPPING_REPLACED = "MappingReplaced"

@@ -56,7 +56,7 @@ def layout(cloud: Cloud) -> Output:
         yield File("add-to-control-plane.yaml", to_yaml(_MERGE, {"spec": spec}), _MERGE)
 
     yield from _shared_mounts({obj["metadata"]["name"] for obj in secrets}, cloud.current)
-    yield from volume_parts.volume_steps(cloud.volumes)
+    yield from volume_parts.volume_steps(cloud.volumes, cloud.current)
 
 
 def _keystone_template(identity: Identity, secrets: list[JsonObject]) -> JsonObject:

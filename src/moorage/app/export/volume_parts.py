@@ -6,9 +6,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
+from moorage.cinder.ceph import libvirt_secret
 from moorage.cinder.export import CephFiles, VolumeBackend
 
-from .model import Step
+from .current.deployment import Deployment
+from .current.values import Value
+from .model import Conflict, Output, Step
+from .reasons import Reason
 
 NAS_INSECURE: Final = {"nas_secure_file_operations": "false", "nas_secure_file_permissions": "false"}
 """kolla-ansible and RHOSO run the NFS driver with these options."""
@@ -57,19 +61,64 @@ def secret_uuid(files: CephFiles, secret: str, cluster: str, user: str) -> str:
     return f"{{{{ {secret} | default('') if {theirs} == {ours!r} else '' }}}}"
 
 
-def hypervisor_steps(backends: Sequence[VolumeBackend]) -> Iterator[Step]:
+def libvirt_step(backend: VolumeBackend, files: CephFiles) -> Step:
+    return Step(
+        f"Unless the compute nodes have a libvirt secret for {backend.name}, run `virsh secret-define` and"
+        f" `virsh secret-set-value` on each, with the key of client.{files.rbd.user} and the UUID"
+        f" {files.rbd.secret_uuid or 'that `ceph fsid` prints'}."
+    )
+
+
+def shared_secrets(
+    backends: Sequence[VolumeBackend], current: Deployment, tools_keyring: str = ""
+) -> dict[str, Conflict]:
+    """Find the backends whose libvirt secret belongs to an earlier backend with another user, by name.
+
+    Args:
+        tools_keyring: the keyring whose key the deployment tool puts into a libvirt secret of its own.
+    """
+    owners: dict[str, tuple[str, str]] = {}
+    places = {}
+    exported = {backend.name for backend in backends}
+    for name, section in current.backends.items():
+        uuid, user = (section.options.get(option, Value()).text() for option in ("rbd_secret_uuid", "rbd_user"))
+        if uuid and user and name not in exported:
+            owners[uuid] = (name, user)
+            places[name] = section.place
+
+    conflicts = {}
     for backend in backends:
-        if isinstance(files := backend.storage, CephFiles):
-            yield Step(
-                f"Unless the compute nodes have a libvirt secret for {backend.name}, run `virsh secret-define` and"
-                f" `virsh secret-set-value` on each, with the key of client.{files.rbd.user} and the UUID"
-                f" {files.rbd.secret_uuid or 'that `ceph fsid` prints'}."
+        files = backend.storage
+        if not isinstance(files, CephFiles) or uses_tools_secret(files, tools_keyring):
+            continue
+
+        user = files.rbd.user
+        secrets = sorted(libvirt_secret(files.rbd.secret_uuid, files.rbd.monitors))
+        claims = [owners.setdefault(secret, (backend.name, user)) for secret in secrets]
+        if rival := next((name for name, other_user in claims if other_user != user), ""):
+            why = (
+                f"backend {backend.name} has the same libvirt secret for another Ceph user, but a secret holds one key;"
+                " set spec.rbd.secretUUID of the newer backend to a new UUID"
             )
+            source = places.get(rival, f"CinderBackend {rival}")
+            conflicts[backend.name] = Conflict(Reason.LIBVIRT_SECRET_SHARED, source, why)
+    return conflicts
 
 
-def volume_steps(backends: tuple[VolumeBackend, ...]) -> Iterator[Step]:
+def uses_tools_secret(files: CephFiles, tools_keyring: str) -> bool:
+    return not files.rbd.secret_uuid and files.keyring_name == tools_keyring
+
+
+def hypervisor_steps(backends: Sequence[VolumeBackend], current: Deployment, tools_keyring: str = "") -> Output:
+    conflicts = shared_secrets(backends, current, tools_keyring)
+    for backend in backends:
+        if isinstance(files := backend.storage, CephFiles) and not uses_tools_secret(files, tools_keyring):
+            yield conflicts.get(backend.name) or libvirt_step(backend, files)
+
+
+def volume_steps(backends: tuple[VolumeBackend, ...], current: Deployment) -> Output:
     """The steps outside cinder-volume."""
-    yield from hypervisor_steps(backends)
+    yield from hypervisor_steps(backends, current)
     yield from type_steps(backends)
 
 

@@ -15,7 +15,7 @@ from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, value_at
 from moorage.openstack.options import check_option, is_stored
-from moorage.schema.fielderror import FieldError, invalid
+from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 from moorage.schema.structural import blocks_rules
 
@@ -51,6 +51,7 @@ def _findings(backend: CinderBackend, review: Review) -> Iterator[Finding]:
     yield from _check_extra_options(spec, review.old)
     yield from _edit_warnings(spec, review.old)
     yield from _cache_warnings(spec, review.parent)
+    yield from _check_libvirt_secret(review)
     yield from overlaps.warnings(review.object, review.siblings, review.parent)
 
 
@@ -65,6 +66,21 @@ def _check_name(name: str, cinder: str) -> Iterator[FieldError]:
     if (total := len(name) + len(cinder)) > MAX_NAMES:
         detail = f"has {total} characters together with spec.cinderRef.name; shorten them to at most {MAX_NAMES}"
         yield invalid(path, name, detail)
+
+
+def _check_libvirt_secret(review: Review) -> Iterator[Finding]:
+    """Refuse a second Ceph user for one libvirt secret.
+
+    A stored backend only draws a warning. So does one without a Cinder, which may be exported to a tool that has a
+    libvirt secret of its own.
+    """
+    path = "spec.rbd.secretUUID"
+    clash = overlaps.secret_clash(review.object, review.siblings)
+    if not clash:
+        return
+
+    is_stored_already = review.old is not None and overlaps.secret_clash(review.old, review.siblings)
+    yield f"{path}: {clash}" if is_stored_already or review.parent is None else forbidden(path, clash)
 
 
 def _edit_warnings(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[str]:

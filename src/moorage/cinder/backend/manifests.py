@@ -9,7 +9,7 @@ from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend, Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import GROUP, Cinder
-from moorage.cinder.workload import exports, memory, names, pods
+from moorage.cinder.workload import exports, memory, names, pods, scratch
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import (
     Export,
@@ -68,6 +68,9 @@ def volume_deployment(
     container |= service_probes(stale)
 
     volumes = [*_file_volumes(backend, secret), *_ceph_volumes(cinder, backend, secret)]
+    if host_mounts is None:  # on one machine, a claim would be on the same disk
+        volumes += scratch.conversion_volumes(cinder)
+
     template = pods.service_template(instance, baseline, settings, names.VOLUME, container, volumes)
     pods.mount_sudo(template)
 

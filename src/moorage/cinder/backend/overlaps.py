@@ -1,17 +1,16 @@
-"""Warn about backends of one Cinder that share storage or credentials. Terminating backends are ignored."""
+"""Find backends of one Cinder that share storage or credentials. Terminating backends are ignored."""
 
 from __future__ import annotations
 
 import posixpath
-import re
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Final
 
+from moorage.cinder import ceph
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, text_at, value_at
 
 _SHOWN: Final = 3
-_DEFAULT_PORT: Final = re.compile(r":(3300|6789)\Z")
 _FALSE: Final = frozenset({"false", "no", "off", "0"})
 """The spellings of false in oslo.config."""
 
@@ -20,7 +19,9 @@ def overlap_keys(obj: JsonObject) -> Iterator[str]:
     """Yield index keys that any two backends share if one can cause a warning on the other."""
     cinder = text_at(obj, "spec", "cinderRef", "name")
     shared = [f"storage/{place}" for place in _storage(obj)]
-    shared += [f"{field}/{value}" for field in ("user", "secretUUID") if (value := _rbd(obj, field))]
+    shared += [f"secret/{secret}" for secret in _libvirt_secret(obj)]
+    if user := _rbd(obj, "user"):
+        shared.append(f"user/{user}")
     return (f"{cinder}/{key}" for key in shared)
 
 
@@ -33,20 +34,45 @@ def agreements(obj: JsonObject) -> dict[str, Hashable]:
     user = _rbd(obj, "user")
     uuid = _rbd(obj, "secretUUID")
     key_secret = text_at(obj, "spec", "rbd", "keySecretRef", "name")
-    return {f"{cinder}/user/{user}": (uuid, key_secret), f"{cinder}/secretUUID/{uuid}": user}
+    users = {f"{cinder}/secret/{secret}": user for secret in _libvirt_secret(obj)}
+    return {f"{cinder}/user/{user}": (uuid, key_secret), **users}
 
 
-def warnings(obj: JsonObject, siblings: Sequence[JsonObject], parent: JsonObject | None) -> Iterator[str]:
+def secret_clash(obj: JsonObject, siblings: Sequence[JsonObject]) -> str:
+    """Explain that a backend with another Ceph user has the same libvirt secret, or return ""."""
+    mine = _libvirt_secret(obj)
+    other_users = (other for other in _neighbors(obj, siblings) if _rbd(other, "user") != _rbd(obj, "user"))
+    names = _names(other for other in other_users if mine & _libvirt_secret(other))
+    if not names:
+        return ""
+
+    subject = "is" if _rbd(obj, "secretUUID") else "its default, the cluster's FSID, is"
+    return (
+        f"{subject} also used by {names} for another user, but a libvirt secret holds one key, so servers could attach"
+        " the volumes of only one user; give each user its own UUID from `uuidgen`. For a backend that works already,"
+        " write the UUID that it has"
+    )
+
+
+def _libvirt_secret(obj: JsonObject) -> set[str]:
+    return ceph.libvirt_secret(_rbd(obj, "secretUUID"), _monitors(obj))
+
+
+def _neighbors(obj: JsonObject, siblings: Sequence[JsonObject]) -> list[JsonObject]:
     cinder = text_at(obj, "spec", "cinderRef", "name")
-    others = [
+    return [
         other
         for other in siblings
         if text_at(other, "spec", "cinderRef", "name") == cinder and not other["metadata"].get("deletionTimestamp")
     ]
+
+
+def warnings(obj: JsonObject, siblings: Sequence[JsonObject], parent: JsonObject | None) -> Iterator[str]:
+    others = _neighbors(obj, siblings)
     yield from _shared_storage(obj, others)
     if _rbd(obj, "user"):
         rbd_backends = [other for other in others if _rbd(other, "user")]
-        yield from _libvirt_secrets(obj, rbd_backends)
+        yield from _several_secrets_for_one_key(obj, rbd_backends)
         if parent is not None and value_at(parent, "spec", "backup", "enabled"):
             yield from _backup_keyrings(obj, rbd_backends, parent)
 
@@ -68,7 +94,7 @@ def _shared_storage(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]:
         )
 
 
-def _libvirt_secrets(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]:
+def _several_secrets_for_one_key(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]:
     user = _rbd(obj, "user")
     uuid = _rbd(obj, "secretUUID")
     monitors = _monitors(obj)
@@ -79,12 +105,6 @@ def _libvirt_secrets(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]
         yield (
             f"spec.rbd.secretUUID: differs from that of {names} with the same Ceph cluster and user;"
             " use one UUID, or define a libvirt secret for each on the hypervisors"
-        )
-    same_uuid = (other for other in others if uuid and _rbd(other, "secretUUID") == uuid)
-    if names := _names(other for other in same_uuid if _rbd(other, "user") != user):
-        yield (
-            f"spec.rbd.secretUUID: is also used by {names} for another user, but a libvirt secret holds one key;"
-            " use one UUID per user"
         )
 
 
@@ -122,7 +142,7 @@ def _storage(obj: JsonObject) -> set[str]:
 
 def _monitors(obj: JsonObject) -> set[str]:
     listed = value_at(obj, "spec", "rbd", "monitors")
-    return {_DEFAULT_PORT.sub("", str(item).lower()) for item in listed} if isinstance(listed, list) else set()
+    return ceph.monitor_names(listed) if isinstance(listed, list) else set()
 
 
 def _rbd(obj: JsonObject, field: str) -> str:

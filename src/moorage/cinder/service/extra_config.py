@@ -10,6 +10,7 @@ from moorage.cinder import catalog
 from moorage.cinder.backend import options
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.validation import OPTION_NAME
+from moorage.cinder.workload import scratch
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
 from moorage.openstack.option_lists import dropped_entries
@@ -55,6 +56,10 @@ def check(cinder: Cinder, old: JsonObject | None = None) -> Iterator[Finding]:
         for key, value in sorted(values.items()):
             yield from _check_option(cinder, section, key, value, old)
 
+    if scratch.bypasses_claim(cinder):
+        why = "would stay unused; remove image_conversion_dir and state_path from spec.extraConfig"
+        yield forbidden("spec.volume.imageConversion", why)
+
     yield from dropped_entries(config, own_lists(cinder))
     if config and not catalog.release_known(cinder):
         yield "spec.extraConfig: the options of this release are not known, so their names were not checked against it"
@@ -77,6 +82,8 @@ def _check_option(cinder: Cinder, section: str, key: str, value: str, old: JsonO
     else:
         stored = is_stored(old, value, "extraConfig", section, key)
         yield from check_option(catalog.option_types(cinder), path, section, key, value, stored=stored)
+        if fault := scratch.directory_fault(section, key, value):
+            yield f"{path}: {fault}" if stored else forbidden(path, fault)
         yield from _warnings(cinder, path, section, key, value)
 
         if catalog.is_in_no_release(section, key):

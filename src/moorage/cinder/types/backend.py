@@ -80,7 +80,8 @@ class Rbd(CephPool):
 
     secret_uuid: str | None = field(
         None,
-        doc="Lowercase UUID of the libvirt secret that holds the key on the hypervisors; default: the cluster's FSID.",
+        doc="Lowercase UUID of the libvirt secret that holds the key on the hypervisors; default: the cluster's FSID."
+        " Each Ceph user needs its own.",
         alias="secretUUID",
         pattern=r"^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$",
     )

@@ -198,6 +198,26 @@ class Scheduler(Model):
     deployment: Deployment | None = field(None, doc="Default: 1 replica, which requests 512Mi and is limited to 1Gi.")
 
 
+class ImageConversion(Model):
+    """A volume for the Glance images that a backend downloads, converts or uploads. Each pod gets its own claim."""
+
+    size_gib: int = field(
+        doc="Size of the claim. Allow twice the largest image's virtual size for each copy that runs at once.",
+        alias="sizeGiB",
+        minimum=1,
+        maximum=65536,
+        format="int32",
+        example=200,
+    )
+    storage_class_name: str | None = field(
+        None,
+        doc="Default: the cluster's default class. It must not depend on this Cinder.",
+        min_length=1,
+        max_length=253,
+        pattern=r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$",
+    )
+
+
 class Volume(Model):
     """The cinder-volume pods, one for each backend."""
 
@@ -210,6 +230,9 @@ class Volume(Model):
             "Of the monitor and mount sidecars, also in the backup and scheduler pods."
             " Default: requests 10m and 64Mi, limits 250m and 256Mi."
         ),
+    )
+    image_conversion: ImageConversion | None = field(
+        None, doc="Disk space for image conversion. Default: the node's disk, which one-machine mode always uses."
     )
     migrate_to: tuple[Literal["NFS", "RBD"], ...] | None = field(
         None,

@@ -19,6 +19,7 @@ from moorage.app.export.model import Cloud, Conflict, File, Output, Step
 from moorage.app.export.reasons import Reason
 from moorage.cinder.export import CephFiles, VolumeBackend
 from moorage.core.meta import JsonObject
+from moorage.runtime.manifests.files import Note
 
 from .folder import Folder
 
@@ -55,8 +56,19 @@ def layout(cloud: Cloud, folder: Folder) -> Output:
 
     yield from _variable_steps(wanted, theirs)
     yield from kolla_cinder.own_list_steps(backends, theirs)
+
+    earlier = [backend for backend in backends if backend.name in before]
+    yield from _running_faults(earlier, theirs, added)
     if new := [backend for backend in backends if backend.name not in before]:
-        yield from _first_steps(new, theirs, added)
+        yield from kolla_cinder.inherited_data_pools(new, theirs)
+        yield from _first_steps(new, earlier, theirs, added)
+
+
+def _running_faults(earlier: Sequence[VolumeBackend], theirs: Deployment, added: JsonObject) -> Output:
+    """Report conflicts of backends that were exported before as notes, so that a running cloud can be exported."""
+    shared = volume_parts.shared_secrets(earlier, theirs, kolla_cinder.libvirt_keyring(theirs, added))
+    for conflict in (*shared.values(), *kolla_cinder.inherited_data_pools(earlier, theirs)):
+        yield Note(conflict.source, conflict.message)
 
 
 def _operators_part(current: Deployment, folder: Folder) -> Deployment:
@@ -214,7 +226,9 @@ def _edits(existing: Value, wanted: object) -> Output:
         yield Step(f"Set {existing.place} to true.")
 
 
-def _first_steps(new: Sequence[VolumeBackend], theirs: Deployment, added: JsonObject) -> Output:
+def _first_steps(
+    new: Sequence[VolumeBackend], earlier: Sequence[VolumeBackend], theirs: Deployment, added: JsonObject
+) -> Output:
     yield from kolla_cinder.host_steps(new, theirs)
     if pools := volume_parts.pools(new):
         yield from kolla_cinder.other_users(pools, theirs)
@@ -222,7 +236,8 @@ def _first_steps(new: Sequence[VolumeBackend], theirs: Deployment, added: JsonOb
     if "cinder_backend_ceph" in added and not theirs.variable("cinder_coordination_backend").is_set:
         yield kolla_cinder.COORDINATION_STEP
 
-    yield from (replace(step, after_deployment=True) for step in kolla_cinder.libvirt_steps(new, theirs, added))
+    for item in kolla_cinder.libvirt_steps(new, theirs, added, earlier):
+        yield replace(item, after_deployment=True) if isinstance(item, Step) else item
     for backend in new:
         label = shlex.quote(f"volume_backend_name={backend.options['volume_backend_name']}")
         yield Step(f"Run `openstack volume type create {backend.name} --property {label}`.", after_deployment=True)
