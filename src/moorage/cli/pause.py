@@ -27,16 +27,22 @@ def command(selection: Selection, timeout: str) -> None:
     Example:  moorage pause KeystoneIdentityBackend/corp -n openstack
     """
     from moorage.app.resources.triggers import set_paused, until_paused
+    from moorage.bulk import bulk
 
     seconds = positive_seconds("--timeout", timeout)
 
     async def work(client: Client, where: str) -> None:
         resources = await selection.resolve(client, where, kinds=moorage_kinds())
-        for named in resources:
-            await set_paused(client, named, paused=True)
+        with bulk("resources are not known to be paused") as batch:
+            requested = []
+            for named in batch.each(resources):
+                with batch.attempt():
+                    await set_paused(client, named, paused=True)
+                    requested.append(named)
 
-        for named in resources:
-            await until_paused(client, named, seconds)
-            click.echo(f"{named.label} paused")
+            for named in batch.each(requested):
+                with batch.attempt():
+                    await until_paused(client, named, seconds)
+                    click.echo(f"{named.label} paused")
 
     with_client(selection.target, work)

@@ -34,6 +34,7 @@ def command(selection: Selection, wait: bool, timeout: str, state: Path | None) 
     Example:  moorage reconcile KeystoneIdentityBackend/planetexpress -n openstack
     """
     from moorage.app.resources.triggers import request_fresh_status, request_reconcile
+    from moorage.bulk import bulk
     from moorage.cli.wait_loop import follow_change
 
     seconds = wait_seconds(timeout, wait=wait)
@@ -42,9 +43,11 @@ def command(selection: Selection, wait: bool, timeout: str, state: Path | None) 
 
     async def work(client: Client, where: str) -> None:
         resources = await selection.resolve(client, where, kinds=moorage_kinds())
-        for named in resources:
-            await request_reconcile(client, named)
-            click.echo(f"{named.label}: reconcile requested")
+        with bulk("reconciles were not requested") as batch:
+            for named in batch.each(resources):
+                with batch.attempt():
+                    await request_reconcile(client, named)
+                    click.echo(f"{named.label}: reconcile requested")
 
         if wait:
             for named in resources:

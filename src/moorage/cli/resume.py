@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import click
 
 from moorage.app.connection.cluster import moorage_kinds, with_client
 from moorage.app.connection.selection import Named, Selection
+from moorage.bulk import bulk
 from moorage.cli.output import print_warning
 from moorage.cli.selection import resource_arguments
 from moorage.core.meta import is_terminating
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
+
+_PROBLEM = "resources were not resumed"
 
 
 @click.command("resume")
@@ -34,9 +38,11 @@ def command(selection: Selection, restored: bool) -> None:
             await _resume_restored(client, resources)
             return
 
-        for named in resources:
-            await set_paused(client, named, paused=False)
-            click.echo(f"{named.label} resumed")
+        with bulk(_PROBLEM) as batch:
+            for named in batch.each(resources):
+                with batch.attempt():
+                    await set_paused(client, named, paused=False)
+                    click.echo(f"{named.label} resumed")
 
     with_client(selection.target, work)
 
@@ -46,11 +52,13 @@ async def _resume_restored(client: Client, declared: list[Named]) -> None:
     from moorage.app.backup.restored_copy import restored_resources
     from moorage.app.resources.triggers import annotate
     from moorage.core.pause import RESTORED, is_paused
+    from moorage.kube.errors import NotFound
 
     resources = await restored_resources(client)
     if not resources:
         click.echo("nothing is paused by a restore")
 
+    resumable = []
     for named, obj in resources.items():
         if named not in declared and not is_terminating(obj):
             delete = f"moorage delete {named.label} -n {named.key.namespace} --no-wait"
@@ -58,8 +66,15 @@ async def _resume_restored(client: Client, declared: list[Named]) -> None:
                 f"{named} is not in the manifests, and stays paused. If you removed it after the backup, run `{delete}`"
                 " and then this command again"
             )
-            continue
+        else:
+            resumable.append(named)
 
-        await annotate(client, named, obj, {RESTORED: None})
-        del obj["metadata"]["annotations"][RESTORED]
-        click.echo(f"{named.label} {'stays paused, as it was before the backup' if is_paused(obj) else 'resumed'}")
+    with bulk(_PROBLEM) as batch:
+        for named in batch.each(resumable):
+            obj = resources[named]
+            with batch.attempt(), suppress(NotFound):  # deleted since it was listed
+                await annotate(client, named, obj, {RESTORED: None})
+                del obj["metadata"]["annotations"][RESTORED]
+
+                outcome = "stays paused, as it was before the backup" if is_paused(obj) else "resumed"
+                click.echo(f"{named.label} {outcome}")

@@ -15,6 +15,7 @@ from moorage.core.errors import InputError, TransportError
 from moorage.core.printable import printable
 from moorage.core.remote_errors import RemoteError, redact
 from moorage.openstack.cloud_errors import cause_of, certificate_fix
+from moorage.openstack.responses import PATIENCE_SECONDS, send
 
 
 class CloudSession:
@@ -36,18 +37,20 @@ class CloudSession:
 
     def _send_with_token(self, method: str, path: str, **options: Any) -> Response:
         self._log_in()  # renews a token that is about to expire
-        response = self._send(method, path, allow_reauth=False, **options)
+        response = self._send(method, path, patience=PATIENCE_SECONDS, allow_reauth=False, **options)
         if response.status_code != 401:
             return response
 
         self._session.invalidate()
         self._log_in()
-        return self._send(method, path, allow_reauth=False, **options)
+        return self._send(method, path, patience=PATIENCE_SECONDS, allow_reauth=False, **options)
 
-    def _send(self, method: str, path: str, **options: Any) -> Response:
+    def _send(self, method: str, path: str, patience: float = 0, **options: Any) -> Response:
         self.requests += 1
         try:  # A redirect would carry the token to another server.
-            return self._session.request(self.url + path, method, redirect=False, raise_exc=False, **options)
+            return send(
+                self._session, self.url + path, method, patience=patience, redirect=False, raise_exc=False, **options
+            )
         except exceptions.ConnectTimeout:
             raise self._unreachable(f"{method} {path}", f"{self.service_name} did not respond in time") from None
         except exceptions.ConnectionError as error:

@@ -27,6 +27,7 @@ from moorage.keystone.offboarding.service_accounts import has_bootstrap_roles, i
 from moorage.openstack.audit.findings import Gap
 from moorage.openstack.identity.errors import Forbidden, NotFound
 from moorage.openstack.identity.requests import quoted
+from moorage.progress import tracked
 
 from . import delegated
 
@@ -88,7 +89,7 @@ class Offboarding:
             with recording(failures, account.label):
                 account = self._disable(account)
 
-        for access in deletions(plan.before):
+        for access in tracked("revoking access", list(deletions(plan.before))):
             if action_for(account, access) is Action.DELETE:
                 with recording(failures, f"{access.kind} {access.id}"):
                     self._delete(access)

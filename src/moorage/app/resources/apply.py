@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Sequence
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from moorage.app.connection.cluster import FIELD_MANAGER, Located, locate, without_null_fields
 from moorage.app.connection.selection import Named
 from moorage.app.offline.lint import lint_manifests
 from moorage.app.resources.apply_ownership import prepare, removes_fields
+from moorage.bulk import bulk
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.secret_data import as_stored
 from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
+from moorage.progress import tracked
 from moorage.runtime.field_ownership import LAST_APPLIED
 from moorage.runtime.manifests.files import Manifest
 from moorage.runtime.manifests.offline import kinds_in
@@ -45,7 +48,7 @@ async def apply_manifests(
 ) -> AsyncIterator[Applied]:
     """Apply Namespaces and Secrets first, and the rest in order.
 
-    Raises InvalidManifestsError before the first write.
+    Raises InvalidManifestsError before the first write. A later failure is raised once every object has been tried.
     """
     ordered = sorted(found, key=lambda item: _FIRST.index(item.kind) if item.kind in _FIRST else len(_FIRST))
     items = await locate(client, namespace, ordered, only_namespace=only_namespace)
@@ -53,7 +56,8 @@ async def apply_manifests(
 
     from_server: list[str] = []
     client.observe_warnings(from_server.append)
-    for item in items:
+
+    async def apply_one(item: Located) -> Applied:
         live = await _live(client, item)
         from_server.clear()
         try:
@@ -63,14 +67,19 @@ async def apply_manifests(
                 raise
             outcome = "created"  # its namespace is among the manifests
         except (BadRequest, Forbidden, Invalid) as error:
-            raise RefusedError(item.place, str(error), "" if dry_run else "Later documents were not applied") from error
+            raise RefusedError(item.place, str(error)) from error
 
         warnings = [*from_server, *offline_warnings.get((item.manifest.kind, item.manifest.key), ())]
         if live and is_terminating(live):
             warnings.append("it is being deleted; apply it again when the deletion has finished")
 
         assert item.resource
-        yield Applied(item.label, outcome, tuple(dict.fromkeys(warnings)), Named(item.resource, item.key))
+        return Applied(item.label, outcome, tuple(dict.fromkeys(warnings)), Named(item.resource, item.key))
+
+    with bulk(f"objects {'would not be' if dry_run else 'were not'} applied") as batch:
+        for item in batch.each(items, attrgetter("place")):
+            with batch.attempt():
+                yield await apply_one(item)
 
 
 async def _validate(client: Client, items: Sequence[Located]) -> dict[tuple[str, Any], list[str]]:
@@ -101,7 +110,7 @@ async def _server_problems(client: Client, items: Sequence[Located]) -> list[str
     earlier_change = False
     new_namespaces = {item.key.name for item in items if item.resource == NAMESPACES}
 
-    for item in items:
+    for item in tracked("validating", items):
         if item.resource is None:
             problems.append(f"{item.place}: the server does not serve this kind. Install its CRD first")
             continue

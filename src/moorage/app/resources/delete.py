@@ -10,6 +10,7 @@ from itertools import groupby
 from typing import Final
 
 from moorage.app.connection.cluster import label_of
+from moorage.app.connection.selection import Named
 from moorage.app.resources.deletion_effects import (
     effects,
     other_contents,
@@ -19,6 +20,8 @@ from moorage.app.resources.deletion_effects import (
 )
 from moorage.app.resources.status import state_of, states
 from moorage.app.wait.watch import until
+from moorage.batch import Batch
+from moorage.bulk import bulk
 from moorage.cinder.indices import parent_key
 from moorage.cinder.workload import empty_check
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of, is_forced
@@ -31,6 +34,8 @@ from moorage.kube.resources import NAMESPACES
 from moorage.openstack.external.protection import protect_database
 
 Doomed = tuple[ResourceType, Key]
+_Pending = dict[Doomed, tuple[str, list[str]]]
+"""The UID and the effects of each object whose deletion was requested."""
 
 _OURS: Final = (
     ("KeystoneIdentityBackend", "CinderBackend", "CinderBackupBackend", "DelegatableService"),
@@ -47,6 +52,18 @@ _STAGES: Final = (*_OURS, (), ("Secret", "ConfigMap"), ("Namespace",), ("CustomR
 
 def _stage(item: Doomed) -> int:
     return next((at for at, kinds in enumerate(_STAGES) if item[0].kind in kinds), len(_OURS))
+
+
+def _label(item: Doomed) -> str:
+    return str(Named(*item))
+
+
+def _may_need(remaining: Doomed, later: Doomed) -> bool:
+    """Whether an object that could not be deleted may still need one of a later stage."""
+    if _stage(remaining) >= len(_OURS):
+        return False
+    is_same_system = remaining[0].kind.startswith("PocketID") == later[0].kind.startswith("PocketID")
+    return is_same_system or _stage(later) >= len(_OURS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,30 +83,54 @@ class Deletion:
     dry_run: bool = False
 
     async def run(self, doomed: Sequence[Doomed], *, protect_namespaces: bool) -> int:
-        """Delete the objects, and return how many did not exist. Raises RefusedError on a timeout."""
+        """Delete the objects, and return how many did not exist.
+
+        After a failure or a timeout, it deletes the objects that the remaining ones cannot need, and then raises.
+        """
         deadline = asyncio.get_running_loop().time() + self.timeout
-        stages = [(at, [*items]) for at, items in groupby(sorted(dict.fromkeys(doomed), key=_stage), _stage)]
+        ordered = sorted(dict.fromkeys(doomed), key=_stage)
         missing = 0
 
-        for at, items in stages:
-            pending: dict[Doomed, tuple[str, list[str]]] = {}
-            for resource, key in items:
-                if protect_namespaces and resource == NAMESPACES and await self._is_kept(key.name, doomed):
-                    continue
-                try:
-                    pending[resource, key] = await self._delete(resource, key, doomed)
-                except NotFound:
-                    self.report(label_of(resource.kind, key.name), "not found", ())
-                    missing += 1
+        with bulk(f"objects {'would not be' if self.dry_run else 'were not'} deleted") as batch:
+            batch.expect(map(_label, ordered))
+            failed: list[Doomed] = []
 
-            must_wait = not self.dry_run and (self.wait or (at < len(_OURS) and at != stages[-1][0]))
-            outcome = "would be deleted" if self.dry_run else "deleted" if must_wait else "deletion requested"
-            for (resource, key), (uid, consequences) in pending.items():
-                if must_wait:
-                    await self._until_gone(resource, key, uid, deadline)
-                self.report(label_of(resource.kind, key.name), outcome, consequences)
+            for at, group in groupby(ordered, _stage):
+                items = list(group)
+                pending: _Pending = {}
+                for item in batch.each(items, _label):
+                    if user := next((other for other in failed if _may_need(other, item)), None):
+                        batch.skip(f"kept, because {_label(user)} remains and may need it")
+                        continue
+
+                    with batch.attempt():
+                        resource, key = item
+                        if protect_namespaces and resource == NAMESPACES and await self._is_kept(key.name, doomed):
+                            continue
+                        try:
+                            pending[item] = await self._delete(resource, key, doomed)
+                        except NotFound:
+                            self.report(label_of(resource.kind, key.name), "not found", ())
+                            missing += 1
+
+                must_wait = not self.dry_run and (self.wait or (at < len(_OURS) and at != _stage(ordered[-1])))
+                await self._finish(batch, pending, deadline if must_wait else None)
+
+                remaining = batch.remaining
+                failed += [item for item in items if _label(item) in remaining]
 
         return missing
+
+    async def _finish(self, batch: Batch, pending: _Pending, deadline: float | None) -> None:
+        """Report each requested deletion. With a deadline, first wait until the object is gone."""
+        outcome = "would be deleted" if self.dry_run else "deletion requested" if deadline is None else "deleted"
+
+        for resource, key in batch.each(list(pending), _label):
+            uid, consequences = pending[resource, key]
+            with batch.attempt():
+                if deadline is not None:
+                    await self._until_gone(resource, key, uid, deadline)
+                self.report(label_of(resource.kind, key.name), outcome, consequences)
 
     async def _delete(self, resource: ResourceType, key: Key, doomed: Sequence[Doomed]) -> tuple[str, list[str]]:
         """Request the deletion, and return the object's UID and the effects."""
@@ -155,11 +196,19 @@ class Deletion:
                         shown = now
                         self.progress(label, now)
         except TimeoutError:
+            if await self._is_gone(resource, key, uid):  # an earlier object may have used up the time
+                return
             raise RefusedError(
                 f"{label} still exists after {self.timeout:g}s",
                 waits_for,
                 "Its deletion continues. Run the command again to wait and to delete any remaining objects",
             ) from None
+
+    async def _is_gone(self, resource: ResourceType, key: Key, uid: str) -> bool:
+        try:
+            return bool((await self.client.get(resource, key))["metadata"]["uid"] != uid)
+        except NotFound:
+            return True
 
 
 def _refuse_if_not_empty(obj: JsonObject) -> None:

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from moorage import progress
 from moorage.cli.confirmation import confirm
 from moorage.cli.options import output_option
-from moorage.cli.output import print_warning
-from moorage.core.errors import RefusedError
+from moorage.cli.output import print_note, print_warning
+from moorage.core.errors import MoorageError, RefusedError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 
@@ -219,7 +220,8 @@ def show(cloud: Cloud, grant_id: str, output: str) -> None:
 def delete(cloud: Cloud, grant_id: str | None, yes: bool = False, **filters: Any) -> None:
     """Revoke a grant, or all grants that match the options.
 
-    A search shows its matches and asks first. It is refused unless you can see every grant that could match.
+    A search shows its matches and asks first. It is refused unless you can see every grant that could match. After a
+    failure it continues, and ends with the grants that remain.
 
     Example:  moorage delegation grant delete GRANT_ID
     """
@@ -247,19 +249,48 @@ def _delete_matches(cloud: Cloud, query: JsonObject, *, is_confirmed: bool) -> N
 
     if grants and not is_confirmed:
         confirm("Revoke them?", fix="Pass --yes")
-    for item in grants:
-        _delete_grant(cloud, item["id"])
+    _delete_listed(cloud, grants)
+
+
+def _delete_listed(cloud: Cloud, grants: Sequence[JsonObject]) -> None:
+    from moorage.delegation.admin.cloud import bulk_requests
+    from moorage.openstack.responses import ignoring_gone
+
+    revoked = []
+    with bulk_requests("grants were not revoked", "revoking grants") as batch:
+        for item in batch.each(grants, itemgetter("id")):
+            with batch.attempt():
+                with ignoring_gone():
+                    cloud.request("DELETE", "service-grants", item["id"])
+
+                revoked.append(item)
+                if not progress.is_shown():
+                    click.echo(f"revoked grant {item['id']}", err=True)
+
+        if progress.is_shown():
+            click.echo(f"grants revoked: {len(revoked)}", err=True)
+        _report_workloads(cloud, revoked)
 
 
 def _delete_grant(cloud: Cloud, grant_id: str) -> None:
     deleted = cloud.request("GET", "service-grants", grant_id)["service_grant"]
     cloud.request("DELETE", "service-grants", grant_id)
-    click.echo(f"revoked grant {grant_id}", err=True)
 
-    if deleted["grantee"]["type"] == "workload":
-        name = deleted["grantee"]["name"]
-        query = {"project_id": deleted["target"]["project_id"], "workload": name, "enabled": True}
-        remaining = [item["id"] for item in cloud.collect("service_grants", "service-grants", query=given(query))]
-        click.echo(
-            f"note: enabled grants that the workload {name} still has: {', '.join(remaining) or 'none'}", err=True
-        )
+    click.echo(f"revoked grant {grant_id}", err=True)
+    _report_workloads(cloud, [deleted])
+
+
+def _report_workloads(cloud: Cloud, revoked: Sequence[JsonObject]) -> None:
+    """Name the other grants of each workload, which keeps its access until the last one is revoked."""
+    from keystoneauth1.exceptions import ClientException
+
+    to_workloads = [item for item in revoked if item["grantee"]["type"] == "workload"]
+    for project_id, name in sorted({(item["target"]["project_id"], item["grantee"]["name"]) for item in to_workloads}):
+        query = {"project_id": project_id, "workload": name, "enabled": True}
+        try:
+            remaining = [item["id"] for item in cloud.collect("service_grants", "service-grants", query=query)]
+        except (ClientException, MoorageError) as error:
+            print_warning(f"the workload {name} and those after it may have other grants. Listing them failed: {error}")
+            return
+
+        print_note(f"enabled grants that the workload {name} still has: {', '.join(remaining) or 'none'}")

@@ -34,16 +34,22 @@ def stacks(cloud: Cloud, service: str, trustee: str, output: str) -> None:
     Example:  moorage delegation stacks -o json
     """
     from moorage.delegation.admin.ceiling import ceiling_of_service
+    from moorage.delegation.admin.cloud import bulk_requests
     from moorage.delegation.admin.stacks import report, trusts_of
+    from moorage.delegation.admin.trusts import read_trusts
 
     cloud.project_id()  # rejects any other scope
     ceiling = ceiling_of_service(cloud.find_service(service))
-    trusts = trusts_of(cloud, trustee)
-    if not trusts and trustee != _DEFAULT_TRUSTEE:  # that user may be deleted once no stack has a trust
-        trusts = trusts_of(cloud, cloud.lookup().user("--trustee", trustee))
-    if not trusts:
-        click.echo(f"warning: --trustee: no trust has the trustee {trustee}, so no roles were compared", err=True)
-
     fields = {"STACK": "stack_name", "ID": "stack_id", "PROJECT": "project_id", "OWNER": "owner"}
     columns = {title: itemgetter(field) for title, field in fields.items()}
-    print_records(report(cloud, trusts, ceiling), output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})
+
+    with bulk_requests("trusts and stacks could not be read, so the report is incomplete", "reading") as batch:
+        every_trust = read_trusts(cloud, batch)
+        trusts = trusts_of(cloud, every_trust, trustee, batch)
+        if not trusts and trustee != _DEFAULT_TRUSTEE:  # that user may be deleted once no stack has a trust
+            trusts = trusts_of(cloud, every_trust, cloud.lookup().user("--trustee", trustee), batch)
+        if not trusts:
+            click.echo(f"warning: --trustee: no trust has the trustee {trustee}, so no roles were compared", err=True)
+
+        rows = report(cloud, trusts, ceiling, batch)
+        print_records(rows, output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})

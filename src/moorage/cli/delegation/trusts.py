@@ -32,6 +32,7 @@ def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
 
     Example:  moorage delegation trusts -o json
     """
+    from moorage.delegation.admin.cloud import bulk_requests
     from moorage.delegation.admin.trusts import report
 
     if not all("=" in mapping for mapping in mappings):
@@ -47,7 +48,9 @@ def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
         "SERVICE": "service",
     }
     columns = {title: itemgetter(field) for title, field in fields.items()}
-    rows = report(cloud, services)
-    for user_id in sorted(services.keys() - {row["trustee_user_id"] for row in rows}):
-        click.echo(f"warning: --map: no trust has the trustee {user_id}", err=True)
-    print_records(rows, output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})
+
+    with bulk_requests("trusts could not be read, so the report is incomplete", "reading trusts") as batch:
+        rows = report(cloud, services, batch)
+        for user_id in sorted(services.keys() - {row["trustee_user_id"] for row in rows}):
+            click.echo(f"warning: --map: no trust has the trustee {user_id}", err=True)
+        print_records(rows, output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})

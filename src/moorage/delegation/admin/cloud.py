@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Final, cast
 from urllib.parse import parse_qsl, urlsplit
 
@@ -12,10 +12,14 @@ from keystoneauth1.discover import EndpointData
 from keystoneauth1.identity import BaseIdentityPlugin
 from openstack.config.cloud_region import CloudRegion
 
+from moorage.batch import Batch
+from moorage.bulk import bulk
 from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
+from moorage.openstack.cloud_errors import translate
 from moorage.openstack.clouds import open_cloud
 from moorage.openstack.identity.requests import quoted
+from moorage.openstack.responses import send
 
 from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
 from .service_checks import Reply, log_in, read
@@ -155,13 +159,22 @@ class Cloud:
     ) -> JsonObject:
         url = "/".join([base, *map(quoted, path)])
         # A redirect would carry the token to another server.
-        response = self._session.request(url, method, json=body, params=query, headers=headers, redirect=False)
+        response = send(self._session, url, method, json=body, params=query, headers=headers, redirect=False)
         try:
             return {} if response.status_code == 204 else dict(response.json())
         except (TypeError, ValueError):
             raise TransportError(
                 url, f"the response ({response.status_code}) is not JSON", "Check the endpoint"
             ) from None
+
+
+def bulk_requests(problem: str, progress: str) -> AbstractContextManager[Batch]:
+    """Like `bulk`, for the requests of a `Cloud`."""
+
+    def as_ours(error: Exception) -> Exception:
+        return translate(error, "") if isinstance(error, exceptions.ClientException) else error
+
+    return bulk(problem, progress=progress, foreign=(exceptions.ClientException,), translate=as_ours)
 
 
 @contextmanager

@@ -9,6 +9,7 @@ from functools import cache, partial
 
 from keystoneauth1.exceptions import NotFound
 
+from moorage.batch import Batch
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.delegation.grants.models import Lapse
@@ -17,29 +18,33 @@ from moorage.delegation.roles import Ceiling
 from .cloud import Cloud
 from .heat_templates import Finding, needs_trust
 from .lapses import OwnerLapses
-from .trusts import read_trusts, user_name
+from .trusts import trust_label, user_name
 
 
-def trusts_of(cloud: Cloud, trustee: str) -> list[JsonObject]:
-    """The trusts of a trustee, given by ID or name. Each also has the name of its `trustor`."""
+def trusts_of(cloud: Cloud, trusts: Sequence[JsonObject], trustee: str, batch: Batch) -> list[JsonObject]:
+    """Select the trusts of a trustee, given by ID or name, and add the name of each one's `trustor`."""
+    held = [trust for trust in trusts if trustee in (trust["trustee_user_id"], trust["trustee"])]
     name_of = cache(partial(user_name, cloud))
-    return [
-        trust | {"trustor": name_of(trust["trustor_user_id"])}
-        for trust in read_trusts(cloud)
-        if trustee in (trust["trustee_user_id"], name_of(trust["trustee_user_id"]))
-    ]
+
+    named = []
+    for trust in batch.each(held, trust_label):
+        with batch.attempt():
+            named.append(trust | {"trustor": name_of(trust["trustor_user_id"])})
+    return named
 
 
-def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Ceiling) -> list[JsonObject]:
+def report(cloud: Cloud, trusts: Sequence[JsonObject], ceiling: Ceiling, batch: Batch) -> list[JsonObject]:
+    """Describe the stacks that need attention. Those that cannot be read remain in `batch`."""
     stacks = list_stacks(cloud)
     lost = lost_roles(stacks, trusts, ceiling)
     lapses = OwnerLapses(cloud, trusts)
 
     rows = []
-    for stack in stacks:
-        lapse = lapses.of(stack["project"], stack["stack_owner"])
-        with suppress(NotFound):  # just deleted
-            rows.append(_row(stack, lost[stack["id"]], _search_templates(cloud, stack), lapse))
+    for stack in batch.each(stacks, lambda stack: f"stack {stack['id']}"):
+        with batch.attempt():
+            lapse = lapses.of(stack["project"], stack["stack_owner"])
+            with suppress(NotFound):  # just deleted
+                rows.append(_row(stack, lost[stack["id"]], _search_templates(cloud, stack), lapse))
     return [row for row in rows if row["notes"]]
 
 

@@ -9,6 +9,7 @@ from functools import cache, partial
 
 from keystoneauth1.exceptions import NotFound
 
+from moorage.batch import Batch
 from moorage.core.errors import TransportError
 from moorage.core.meta import JsonObject
 from moorage.delegation.models import utcnow
@@ -17,25 +18,32 @@ from .ceiling import ceiling_of_service
 from .cloud import Cloud
 
 
-def report(cloud: Cloud, services: Mapping[str, JsonObject]) -> list[JsonObject]:
+def report(cloud: Cloud, services: Mapping[str, JsonObject], batch: Batch) -> list[JsonObject]:
     """Describe every usable trust. `services` are delegatable services by the trustee's user ID or name."""
-    name_of = cache(partial(user_name, cloud))
     rows = []
-    for trust in read_trusts(cloud):
-        name = name_of(trust["trustee_user_id"])
-        service = services.get(trust["trustee_user_id"]) or services.get(name)
-        rows.append(replacement(trust, service, utcnow()) | {"trustee": name})
+    for trust in read_trusts(cloud, batch):
+        service = services.get(trust["trustee_user_id"]) or services.get(trust["trustee"])
+        rows.append(replacement(trust, service, utcnow()) | {"trustee": trust["trustee"]})
     return rows
 
 
-def read_trusts(cloud: Cloud) -> Iterator[JsonObject]:
+def read_trusts(cloud: Cloud, batch: Batch) -> list[JsonObject]:
+    """Return the trusts, each with the name of its `trustee`. Those that cannot be read remain in `batch`."""
     listing = cloud.read_keystone("OS-TRUST", "trusts")
     if listing.get("truncated"):
         raise TransportError("Keystone", "the list of trusts is truncated", "Unset list_limit in keystone.conf")
 
-    for summary in listing["trusts"]:
-        with suppress(NotFound):  # expired, used up or just deleted
-            yield cloud.read_keystone("OS-TRUST", "trusts", summary["id"])["trust"]  # the list omits the roles
+    name_of = cache(partial(user_name, cloud))
+    trusts = []
+    for summary in batch.each(listing["trusts"], trust_label):
+        with batch.attempt(), suppress(NotFound):  # expired, used up or just deleted
+            trust = cloud.read_keystone("OS-TRUST", "trusts", summary["id"])["trust"]  # the list omits the roles
+            trusts.append(trust | {"trustee": name_of(trust["trustee_user_id"])})
+    return trusts
+
+
+def trust_label(trust: JsonObject) -> str:
+    return f"trust {trust['id']}"
 
 
 def user_name(cloud: Cloud, user_id: str) -> str:

@@ -85,8 +85,8 @@ def _roles(request: HttpRequest) -> set[str]:
 
 
 @contextmanager
-def client(request: HttpRequest, *, for_domain: bool = False) -> Iterator[Client]:
-    """Yield a client, and turn its failures into RequestFailed."""
+def client(request: HttpRequest, *, for_domain: bool = False, patience: float = 0) -> Iterator[Client]:
+    """Yield a client, and turn its failures into RequestFailed. A request waits `patience` seconds for a rate limit."""
     url = endpoint(request)
     token = domain_token(request) if for_domain else request.user.token.id
     if not token:
@@ -95,7 +95,7 @@ def client(request: HttpRequest, *, for_domain: bool = False) -> Iterator[Client
     session = Session(Token(url, token), verify=verify, timeout=_TIMEOUT, redirect=False)
     session.session.mount("https://", TlsAdapter())
     try:
-        yield Client(session, url)
+        yield Client(session, url, patience)
     except (ClientException, LookupError, TypeError, ValueError) as error:  # a proxy may send any body
         _log.warning("A request to the delegation service at %s failed: %s", url, error)
         raise RequestFailed(_describe(error), getattr(error, "http_status", None)) from error

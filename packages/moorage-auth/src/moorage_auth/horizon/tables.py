@@ -7,6 +7,7 @@ import uuid
 from collections import defaultdict
 from datetime import datetime
 from http import HTTPStatus
+from time import monotonic
 from urllib.parse import quote_plus
 
 from django.http import HttpRequest, HttpResponse
@@ -24,6 +25,8 @@ from .filters import FilterGrants
 from .rows import GrantRow
 
 URLS = "horizon:identity:service_grants"
+_PATIENCE_SECONDS = 20
+"""How long a batch waits for rate limits. The page must respond before a proxy's timeout, which is often 30 seconds."""
 _LONG_WORD = re.compile(r"([^\s-]{21,})")
 
 
@@ -88,9 +91,10 @@ class RevokeGrant(tables.DeleteAction):
         names = api.session_names(request)
         revoked = []
         failed = defaultdict(list)
+        deadline = monotonic() + _PATIENCE_SECONDS
         for grant_id in obj_ids:
             try:
-                with api.client(request, for_domain=table.for_domain) as delegation:
+                with api.client(request, for_domain=table.for_domain, patience=deadline - monotonic()) as delegation:
                     row = GrantRow.of(delegation.get_grant(grant_id), names)
                     delegation.delete_grant(grant_id)
                 revoked.append(row)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, quote, urlsplit
 
 from keystoneauth1.exceptions import InvalidResponse
@@ -13,6 +13,7 @@ from requests import Response
 from moorage_auth.transport import Json
 
 from .lookup import Lookup
+from .responses import PATIENCE_SECONDS, send
 
 
 class Workload(NamedTuple):
@@ -35,8 +36,11 @@ class Search(NamedTuple):
 
 
 class Client:
-    def __init__(self, session: Session, endpoint: str) -> None:
+    """A request waits up to `patience` seconds for a rate limit."""
+
+    def __init__(self, session: Session, endpoint: str, patience: float = PATIENCE_SECONDS) -> None:
         self.session = session
+        self._patience = patience
         self.endpoint = endpoint.rstrip("/").removesuffix("/v4")
         self._base = f"{self.endpoint}/v4"
 
@@ -49,7 +53,7 @@ class Client:
     def own_roles(self) -> dict[str, str]:
         """The names of the token's roles by ID."""
         url = f"{self.endpoint}/v3/auth/tokens?nocatalog"
-        token = self.session.get(url, headers={"X-Subject-Token": self.session.get_token() or ""}).json()["token"]
+        token = self._send("GET", url, headers={"X-Subject-Token": self.session.get_token() or ""}).json()["token"]
         return {role["id"]: role["name"] for role in token.get("roles", ())}
 
     def grants(self, **filters: str | None) -> Iterator[Json]:
@@ -69,28 +73,31 @@ class Client:
         body = {"service_grant": {name: value for name, value in fields.items() if value is not None}}
         headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
         return dict(
-            self.session.post(f"{self._base}/service-grants", json=body, headers=headers).json()["service_grant"]
+            self._send("POST", f"{self._base}/service-grants", json=body, headers=headers).json()["service_grant"]
         )
 
     def get_grant(self, grant_id: str) -> Json:
-        return dict(self.session.get(self._grant_url(grant_id)).json()["service_grant"])
+        return dict(self._send("GET", self._grant_url(grant_id)).json()["service_grant"])
 
     def delete_grant(self, grant_id: str) -> None:
-        _confirm(self.session.delete(self._grant_url(grant_id)))
+        _confirm(self._send("DELETE", self._grant_url(grant_id)))
 
     def enabled_grants(self, workload: Workload) -> list[Json]:
         return list(self.grants(project_id=workload.project_id, workload=workload.name, enabled="true"))
 
     def delete_workload(self, workload: Workload) -> None:
-        _confirm(self.session.delete(self._workload_url(workload)))
+        _confirm(self._send("DELETE", self._workload_url(workload)))
 
     def compare_token(self, workload: Workload, unsigned_token: str) -> Json:
         url = f"{self._workload_url(workload)}/compare"
-        return dict(self.session.post(url, json={"unsigned_token": unsigned_token}, log=False).json()["comparison"])
+        return dict(self._send("POST", url, json={"unsigned_token": unsigned_token}, log=False).json()["comparison"])
 
     def revoke_operations(self, **fields: str | None) -> None:
         body = {"operation_revocation": {name: value for name, value in fields.items() if value is not None}}
-        _confirm(self.session.post(f"{self._base}/operation-revocations", json=body))
+        _confirm(self._send("POST", f"{self._base}/operation-revocations", json=body))
+
+    def _send(self, method: str, url: str, **options: Any) -> Response:
+        return send(self.session, url, method, patience=self._patience, **options)
 
     def _workload_url(self, workload: Workload) -> str:
         path = "/".join(quote(part, safe="") for part in workload)
@@ -101,7 +108,7 @@ class Client:
 
     def _page(self, collection: str, query: Json) -> Json:
         headers = {"X-Include-Workloads": "true"}
-        return dict(self.session.get(f"{self._base}/{collection}", params=query, headers=headers).json())
+        return dict(self._send("GET", f"{self._base}/{collection}", params=query, headers=headers).json())
 
     def _list(self, member: str, collection: str, filters: Json) -> Iterator[Json]:
         for page in self._pages(collection, filters):

@@ -5,8 +5,9 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from datetime import datetime, timezone
+from functools import partial
 from typing import Any
 
 from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden, NotFound
@@ -17,10 +18,13 @@ from osc_lib.exceptions import CommandError
 from moorage_auth.transport import Json
 
 from . import workload_advice
+from .batch import Batch
 from .client import Client, Search, Workload
 from .findings import printable
 from .grant_filters import INCOMPLETE, add_filter_options, grant_filters, is_search
 from .lookup import Unresolved, looks_like_id
+from .progress import counted
+from .responses import ignoring_gone
 from .workload_options import add_workload_options, missing_service_account, workload_grantee
 
 Table = tuple[Sequence[str], Iterable[Any]]
@@ -302,6 +306,11 @@ def _parties(grant: Json) -> str:
     return printable(f"{grant['id']}: from {grantor} to {grantee} on project {project}")
 
 
+def _failures(batch: Batch) -> str:
+    summary = f"Failed to delete {len(batch.remaining)} of {batch.total} grants."
+    return "\n".join([summary, *map(printable, batch.lines())])
+
+
 class DeleteGrant(command.Command):
     """Revoke service grants"""
 
@@ -349,7 +358,7 @@ class DeleteGrant(command.Command):
 
         if found.grants and not arguments.yes:
             self._confirm()
-        self._delete_grants([grant["id"] for grant in found.grants])
+        self._delete_grants([grant["id"] for grant in found.grants], listed=found.grants)
         self.app.stderr.write(f"Grants deleted: {len(found.grants)}\n")
 
     def _confirm(self) -> None:
@@ -380,28 +389,39 @@ class DeleteGrant(command.Command):
                 f"{error}\nNothing was deleted. Delete your own grants by ID, or ask a manager of the project."
             ) from None
 
-    def _delete_grants(self, grant_ids: list[str]) -> None:
-        client = _client(self.app)
-        failures = []
+    def _delete_grants(self, grant_ids: list[str], listed: Sequence[Json] = ()) -> None:
+        """Delete every grant that can be deleted, and raise CommandError with the others."""
+        known = {grant["id"]: grant for grant in listed}
+        batch = Batch((ClientException,), track=partial(counted, self.app, "Deleting grants"))
         workloads = set()
 
-        for grant_id in grant_ids:
-            try:
-                is_for_workload = grant_id.startswith(_WORKLOAD_GRANT_PREFIX)
-                workload = Workload.of(client.get_grant(grant_id)) if is_for_workload else None
-                client.delete_grant(grant_id)
-            except ClientException as error:
-                failures.append(f"{grant_id}: {error}")
-            else:
-                if workload:
-                    workloads.add(workload)
+        try:
+            for grant_id in batch.each(list(dict.fromkeys(grant_ids))):
+                with batch.attempt():
+                    if workload := self._delete_grant(grant_id, known.get(grant_id)):
+                        workloads.add(workload)
+        except KeyboardInterrupt:
+            self.app.stderr.write(f"\n{_failures(batch)}\n")
+            raise
 
         for workload in sorted(workloads):
             self._report_remaining(workload)
 
-        if failures:
-            summary = f"Failed to delete {len(failures)} of {len(grant_ids)} grants."
-            raise CommandError("\n".join([summary, *failures]))
+        if batch.remaining:
+            raise CommandError(_failures(batch))
+
+    def _delete_grant(self, grant_id: str, listed: Json | None) -> Workload | None:
+        """Delete a grant, and return its workload.
+
+        An ID that the user typed is reported if it is not found, because it may be mistyped or hidden from this login.
+        """
+        client = _client(self.app)
+        is_for_workload = grant_id.startswith(_WORKLOAD_GRANT_PREFIX)
+        workload = Workload.of(listed or client.get_grant(grant_id)) if is_for_workload else None
+
+        with ignoring_gone() if listed else nullcontext():
+            client.delete_grant(grant_id)
+        return workload
 
     def _report_remaining(self, workload: Workload) -> None:
         client = _client(self.app)
