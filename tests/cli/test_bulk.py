@@ -14,7 +14,7 @@ from moorage.core.health import PROBE_AT
 from moorage.core.meta import Key, annotations_of
 from moorage.core.pause import PAUSE
 from moorage.kube.errors import Forbidden
-from moorage.kube.resources import CONFIGMAPS, CRDS
+from moorage.kube.resources import CONFIG_MAPS, CRDS
 from moorage.pocketid import KINDS
 from moorage.runtime.manifests import files
 
@@ -86,7 +86,7 @@ def test_delete_continues_but_keeps_what_a_remaining_resource_may_need(run, serv
     assert remaining(done) == ["PocketIDUserGroup default/stuck", "ConfigMap default/needed"]
     assert "free" not in stored(server, GROUPS)
     assert not stored(server, resource_named(keystone["kind"]), "openstack")
-    assert "needed" in stored(server, CONFIGMAPS)
+    assert "needed" in stored(server, CONFIG_MAPS)
 
 
 def test_apply_continues_after_a_refusal_that_validation_could_not_foresee(server, tmp_path, monkeypatch):
@@ -108,5 +108,5 @@ def test_apply_continues_after_a_refusal_that_validation_could_not_foresee(serve
     with pytest.raises(RefusedError, match="1 of 3") as raised:
         call(server, work)
 
-    assert {"first", "refused", "last"} & stored(server, CONFIGMAPS).keys() == {"first", "last"}
+    assert {"first", "refused", "last"} & stored(server, CONFIG_MAPS).keys() == {"first", "last"}
     assert "document 2" in raised.value.fix

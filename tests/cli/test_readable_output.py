@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from moorage.app.resources.status import explanation, state_of
 from moorage.cli import tree
-from moorage.cli.delegation.audit import _print_events
+from moorage.cli.delegation.audit_output import print_event_table
 from moorage.cli.delegation.service import check
 
 
@@ -58,7 +58,7 @@ def test_audit_fits_a_terminal(printed):
     event |= {"initiator": {"typeURI": "account/user", "id": user}, "target": {"id": grant}}
     event |= {"attachments": [{"name": "details", "content": {}}]}
 
-    piped, terminal = printed(_print_events, [event], "text", {}, str)
+    piped, terminal = printed(print_event_table, [event], {}, str)
 
     assert piped.splitlines()[1].split()[2:] == ["success", user, "-", "-", grant]
     assert terminal.split()[-2:] == [f"initiator={user}", f"target={grant}"]

@@ -8,6 +8,7 @@ import click
 
 from moorage.cli.machine_data import choose_data
 from moorage.cli.options import data_option
+from moorage.cli.output import print_warning
 
 
 @click.command("backup")
@@ -23,8 +24,13 @@ def command(archive: Path, data: str) -> None:
 
     Example:  moorage backup moorage.tar.gz --data /var/lib/moorage
     """
-    from moorage.app.backup.create import create_backup
+    from moorage.app.backup.create import create_backup, unfinished_backups
 
     folder = choose_data(data, follow_kubeconfig=True)
+    for path in unfinished_backups(archive):
+        print_warning(
+            f"{path} is an unfinished backup, which holds secrets. Delete it, unless another backup is running"
+        )
+
     create_backup(folder, archive)
     click.echo(f"backed up {folder} to {archive}")

@@ -21,11 +21,24 @@ from moorage.core.printable import printable
 _MESSAGE_WIDTH = 40
 
 
+class StreamedTable:
+    """A table that is printed in parts. A column widens when a later part needs it."""
+
+    def __init__(self, header: tuple[str, ...]) -> None:
+        self._unprinted = [header]
+        self._widths = [0] * len(header)
+
+    def print(self, rows: Sequence[tuple[str, ...]]) -> None:
+        rows = [*self._unprinted, *rows]
+        self._unprinted = []
+        self._widths = [max([width, *(len(row[i]) for row in rows)]) for i, width in enumerate(self._widths)]
+
+        lines = ("  ".join(cell.ljust(width) for cell, width in zip(row, self._widths, strict=True)) for row in rows)
+        click.echo("".join(f"{printable(line).rstrip()}\n" for line in lines), nl=False)
+
+
 def print_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:
-    widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header))]
-    for row in [header, *rows]:
-        line = "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True))
-        click.echo(printable(line).rstrip())
+    StreamedTable(header).print(rows)
 
 
 def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]], colours: Sequence[str]) -> None:

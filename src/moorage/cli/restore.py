@@ -18,8 +18,10 @@ from moorage.cli.output import print_note
 def command(archive: Path, data: str) -> None:
     """Restore a backup of one-machine mode.
 
-    The whole archive is verified before anything is written. The data directory must be new or empty. What a machine
-    left there after losing its directory is moved to the folder before-restore.
+    The whole archive is verified before anything is extracted. The data directory must be new or empty. What a
+    machine left there after losing its directory is moved to the folder before-restore.
+
+    If a restore is interrupted, run it again. Until then, `moorage up` refuses to start on the directory.
 
     Resources that write to systems outside the machine start paused, until `moorage resume --restored -f FOLDER`.
 

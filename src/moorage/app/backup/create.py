@@ -33,6 +33,7 @@ _JOURNALS = ("-journal", "-wal", "-shm")
 _CACHE = ".cache"
 """A service's volume is also its home directory, where Python libraries keep disposable caches."""
 _BUSY_SECONDS = 30.0
+_SCRATCH = ".moorage-backup-"
 
 
 def create_backup(data: Path, target: Path) -> None:
@@ -48,7 +49,7 @@ def create_backup(data: Path, target: Path) -> None:
         else:
             orphans = any(live_runs(pod) for pod in data.glob("node/pods/*"))
             stop = f"Pods outlived `moorage up`. Run {down}, and try again" if orphans else ""
-        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix=".moorage-backup-", dir=target.parent)))
+        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix=_SCRATCH, dir=target.parent)))
         draft = scratch / "archive"
         with open(os.open(draft, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600), "w+b") as out:
             with archive.writing(out) as writer:
@@ -58,6 +59,11 @@ def create_backup(data: Path, target: Path) -> None:
             archive.read(out, str(target))
         draft.rename(target)
     sync_directory(target.parent)
+
+
+def unfinished_backups(target: Path) -> list[Path]:
+    """Return the folders beside `target` of backups that were killed, or that another process is still writing."""
+    return sorted(target.parent.glob(f"{_SCRATCH}*"))
 
 
 def _check(data: Path, target: Path) -> None:

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from moorage.app.backup.unfinished import refuse_unfinished_restore
 from moorage.app.machine.data_lock import data_flag, prepare_data
 from moorage.app.machine.remembered_options import OptionValues, remembered_options
 from moorage.app.machine.state import State, process_in
@@ -28,6 +29,7 @@ def start_detached(
     `desired` has the options that `argv` sets or clears.
     """
     prepare_data(data)
+    refuse_unfinished_restore(data)  # before the log is created, which a restore would not accept
     while process_in(data, State.RUNNING) is not None:  # it may also be starting or stopping
         if process_in(data, State.READY) is not None:
             relay(_already_running(data, desired or {}))

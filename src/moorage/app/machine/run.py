@@ -17,6 +17,7 @@ import click
 from moorage import cinder, keystone
 from moorage.apiserver import Server
 from moorage.app.backup.restored_copy import WaitingPods, pause_if_restored, restored_resources
+from moorage.app.backup.unfinished import refuse_unfinished_restore
 from moorage.app.machine.address_claim import claim_addresses
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
@@ -99,6 +100,7 @@ def run_machine(data: Path, read_options: Callable[[], UpOptions]) -> None:
     import uvloop
 
     with lock_data(data) as lock, in_state(lock, State.RUNNING):
+        refuse_unfinished_restore(data)
         options = read_options()
         logs.configure(level=options.log_level)
         uvloop.run(_run(options, lock))

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import os
 import re
-import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from operator import itemgetter
+from itertools import chain, islice
 from pathlib import Path
 from typing import Final
 
@@ -17,13 +16,12 @@ import click
 
 from moorage.cli import completers
 from moorage.cli.options import output_option
-from moorage.cli.output import print_warning, print_wrapped_table
+from moorage.cli.output import print_warning
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
+from moorage.progress import tracked
 
-from .options import config_option, names_option, print_records
-
-_Columns = Mapping[str, Callable[[JsonObject], str]]
+from .options import config_option, names_option
 
 _UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}
 
@@ -84,13 +82,18 @@ def audit(
     event was altered or removed from the start or middle of a file. A whole file that is missing causes a warning. With
     --since or --until, the files of other days are neither read nor verified.
 
+    Events are printed while they are verified. After an error, the JSON array is not closed, and a table ends with a
+    line that starts with INCOMPLETE.
+
     \b
     Example:  moorage delegation audit --grant GRANT_ID --config delegation.conf
     """
     from moorage.delegation.audit.reader import Period
-    from moorage.delegation.audit.search import search_events
+    from moorage.delegation.audit.search import Search
     from moorage.delegation.config import load_config
     from moorage.delegation.master_key import MasterKey
+
+    from .audit_output import print_json_events
 
     if since and until and until <= since:
         raise click.BadParameter("must be later than --since", param_hint="--until")
@@ -105,40 +108,64 @@ def audit(
     if config.spiffe and filters.get("client", "").startswith("/"):  # as the table shows it
         filters["client"] = f"spiffe://{config.spiffe.trust_domain}{filters['client']}"
 
-    period = Period(since, until)
-    search = partial(search_events, directories or [config.delegation.audit_directory], key, period, limit=limit)
+    directories = directories or (config.delegation.audit_directory,)
+    search = Search(directories, key, Period(since, until), partial(tracked, "verifying events"))
 
     # The log comes first, so that IDs need no Keystone, and still work for what was deleted.
-    matching, logged, coverage = search(set(filters.values()))
-    unlogged = {name: value for name, value in filters.items() if value not in logged and name != "grant"}
-    if resolved := _resolve_names(unlogged, os_cloud, config.oauth2.public_endpoint):
-        matching, _, coverage = search(set((filters | resolved).values()))
+    ambiguous = {name: text for name, text in filters.items() if name != "grant" and not _is_id(text)}
+    logged = search.logged(set(ambiguous.values()))
+    named = {name: text for name, text in ambiguous.items() if text not in logged}
+    filters |= _resolve_names(named, os_cloud, config.oauth2.public_endpoint)
 
-    if not (since or until) and (missing := coverage.unexplained_segments()):
-        click.echo(f"warning: files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl", err=True)
-    if filters and not matching:
+    find = partial(search.last, set(filters.values()), limit)
+    if output == "json":
+        print_json_events(_noting_none(find(), bool(filters)))
+    else:
+        _print_table(find, bool(filters), names, os_cloud)
+
+    if missing := search.missing_segments():
+        print_warning(f"files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl")
+
+
+def _noting_none(events: Iterator[JsonObject], is_filtered: bool) -> Iterator[JsonObject]:
+    if first := next(events, None):
+        yield first
+        yield from events
+    elif is_filtered:
         click.echo("No events match.", err=True)
 
-    if not names or output == "json":
-        _print_events(matching, output, {}, lambda id: id)
+
+def _print_table(
+    find: Callable[..., Iterator[JsonObject]], is_filtered: bool, names: bool, os_cloud: str | None
+) -> None:
+    from .audit_output import CHUNK_EVENTS, actors, print_event_table
+
+    events = _noting_none(find(quiet=True), is_filtered)
+    if not names:
+        print_event_table(events, {}, lambda id: id)
         return
 
     from moorage.delegation.admin.cloud import connect
     from moorage.delegation.admin.names import KeystoneNames, service_names
 
-    services = service_names(actor for event in matching for actor in _actors(event))
+    # Whether a short name is unambiguous depends on all events, so a long result is read twice.
+    head = list(islice(events, CHUNK_EVENTS))
+    services = service_names(actor for event in chain(head, events) for actor in actors(event))
+    shown = head if len(head) < CHUNK_EVENTS else find(quiet=True)
+
     with connect(os_cloud, None) if os_cloud else nullcontext() as cloud:
-        _print_events(matching, output, services, KeystoneNames(cloud, print_warning).user)
+        print_event_table(shown, services, KeystoneNames(cloud, print_warning).user)
+
+
+def _is_id(text: str) -> bool:
+    from moorage.delegation.admin.lookup import looks_like_id
+
+    return text.startswith("spiffe://") or looks_like_id(text.partition("/")[0])
 
 
 def _resolve_names(filters: Mapping[str, str], os_cloud: str | None, endpoint: str) -> dict[str, str]:
-    """Return IDs for the filters that are names."""
-    from moorage.delegation.admin.lookup import looks_like_id
-
-    def is_id(text: str) -> bool:
-        return text.startswith("spiffe://") or looks_like_id(text.partition("/")[0])
-
-    named = {name: text for name, text in filters.items() if not is_id(text)}
+    """Return the IDs for filters that are names."""
+    named = dict(filters)
     if not named:
         return {}
     if not (os_cloud or os.environ.get("OS_CLOUD") or os.environ.get("OS_AUTH_URL")):
@@ -157,55 +184,3 @@ def _resolve_names(filters: Mapping[str, str], os_cloud: str | None, endpoint: s
             project_id, name = lookup.workload(named["workload"], None, None)
             named["workload"] = f"{project_id}/{name}"
     return named
-
-
-def _actors(event: JsonObject) -> tuple[JsonObject, JsonObject]:
-    """Return the event's actor, and its initiator in the same form."""
-    from moorage.delegation.audit.reader import details
-
-    initiator = event["initiator"]
-    if initiator["typeURI"].endswith("/user"):
-        return details(event).get("actor", {}), {"user_id": initiator["id"]}
-    return details(event).get("actor", {}), {"client_id": initiator["id"], "spiffe_id": initiator.get("name")}
-
-
-def _print_events(
-    events: Sequence[JsonObject], output: str, services: Mapping[str, str], user_name: Callable[[str], str]
-) -> None:
-    from moorage.delegation.audit.reader import details
-
-    def label(actor: JsonObject) -> str:
-        if service := actor.get("spiffe_id") or actor.get("client_id"):
-            return str(services.get(service, service))
-        return str(user_name(actor["user_id"]) if actor.get("user_id") else actor.get("workload") or "")
-
-    summary: _Columns = {
-        "TIME": lambda event: f"{event['eventTime'][:19]}Z",
-        "EVENT": itemgetter("name"),
-        "OUTCOME": lambda event: event.get("reason", {}).get("reasonCode") or event["outcome"],
-    }
-    parties: _Columns = {
-        "INITIATOR": lambda event: label(_actors(event)[1]),
-        "USER": lambda event: user_name(details(event).get("grantor_user_id") or ""),
-        "ACTOR": lambda event: label(_actors(event)[0]),
-        "TARGET": lambda event: event["target"]["id"],
-    }
-
-    if output == "json" or not sys.stdout.isatty():
-        print_records(events, output, {**summary, **parties})
-    else:
-        _print_for_terminal(events, summary, parties)
-
-
-def _print_for_terminal(events: Sequence[JsonObject], summary: _Columns, parties: _Columns) -> None:
-    """Print audit events as a table for a terminal.
-
-    Four columns of IDs fit few terminals, so they share one column that wraps.
-    """
-    rows = []
-    for event in events:
-        pairs = [f"{name.lower()}={value}" for name, cell in parties.items() if (value := cell(event))]
-        rows.append((*(str(cell(event)) for cell in summary.values()), " ".join(pairs)))
-
-    colours = ["green" if event["outcome"] == "success" else "red" for event in events]
-    print_wrapped_table((*summary, "DETAILS"), rows, colours)

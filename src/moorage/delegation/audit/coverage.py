@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -46,6 +46,9 @@ class Coverage:
     checkpoints: dict[Path, Checkpoint] = field(default_factory=dict)
     indexed_nodes: set[str] = field(default_factory=set)
     """The nodes whose index was read. It accounts for every file since the node's first start."""
+
+    def expect(self, positions: Iterable[Position]) -> None:
+        self.expected.update(positions)
 
     def note_directory(self, directory: Path) -> None:
         self._directories |= {directory, directory.resolve()}

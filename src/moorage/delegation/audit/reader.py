@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -33,6 +33,7 @@ Keys: TypeAlias = bytes | Sequence[bytes]
 
 _EVENT_MARK: Final = b"schemas.dmtf.org/cloud/audit"
 _BINARY: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]|^-----BEGIN (PGP MESSAGE|AGE)")
+_INDEX_CHUNK_LINES: Final = 10_000
 _STORE_STARTS: Final = (b"SQLite format 3", b'{"moorage_delegation_backup"')
 
 
@@ -101,16 +102,7 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
     with closing(read_lines(path)) as lines:
         first = next(lines, b"")
         if first.startswith(index.HEADER):
-            entries = list(lines)
-            positions = index.parse_positions(entries)
-            if day := index.parse_kept_from(entries):
-                coverage.kept_from[path.parent] = max(day, coverage.kept_from.get(path.parent, day))
-            node = index.parse_node(first)
-            coverage.nodes.add(node)
-            coverage.indexed_nodes.add(node)
-            coverage.note_directory(path.parent)
-            coverage.expected.update(positions)
-            coverage.indexed.update(at.segment for at in positions)
+            _read_index(path, first, lines, coverage)
             return None
 
         if first.startswith(CHECKPOINT_START) or path.name == CHECKPOINT_NAME:
@@ -136,6 +128,21 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
     return None
 
 
+def _read_index(path: Path, header: bytes, lines: Iterator[bytes], coverage: Coverage) -> None:
+    node = index.parse_node(header)
+    coverage.nodes.add(node)
+    coverage.indexed_nodes.add(node)
+    coverage.note_directory(path.parent)
+
+    while entries := list(islice(lines, _INDEX_CHUNK_LINES)):
+        if day := index.parse_kept_from(entries):
+            coverage.kept_from[path.parent] = max(day, coverage.kept_from.get(path.parent, day))
+
+        positions = index.parse_positions(entries)
+        coverage.expect(positions)
+        coverage.indexed.update(at.segment for at in positions)
+
+
 def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Iterator[JsonObject]:
     latest: dict[str, tuple[int, str]] = {}
     line = b""
@@ -155,7 +162,7 @@ def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Itera
         if "node" in event:
             coverage.nodes.add(event["node"])
             coverage.processes.add(event["observer"]["id"])
-            coverage.expected.update(index.parse_positions([event["follows"].encode()]))
+            coverage.expect(index.parse_positions([event["follows"].encode()]))
         if coverage.add(index.Position(segment, seq, datetime.fromisoformat(event["eventTime"])), where):
             yield event
 
