@@ -43,6 +43,7 @@ BENCHMARKS = {
     "render": "CPU to render the sidecar's files for 50 backends",
     "federation": "protected requests through the sidecar, against unprotected ones",
     "delegation": "redemptions against trusts, application credentials and Hydra; validation; 100,000 grants",
+    "delegation_width": "CPU and memory of grant list, delegation audit, backup and restore, at 1x and at 10x",
     "workloads": "workload logins against application credentials; 100,000 grants; memory of the agent",
     "filter": "the filter with a warm catalog against validation by Keystone; its cost for a Keystone token",
     "revocation": "CPU of the service while 200 API workers poll; time until an API refuses a revoked token",

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Sized
+from collections.abc import Callable, Iterable, Iterator, Sized
+from contextlib import ExitStack, contextmanager
+from itertools import count
 from time import monotonic
 from typing import Final, TypeVar
 
@@ -23,30 +25,42 @@ def is_shown() -> bool:
     return not is_json and all(stream and stream.isatty() for stream in (sys.stdout, sys.stderr))
 
 
-def tracked(label: str, items: Iterable[T]) -> Iterator[T]:
-    """Yield the items, with a progress bar on standard error. Print nothing else meanwhile."""
+@contextmanager
+def counting(label: str, total: int | None = None, unit: int = 1) -> Iterator[Callable[[int], None]]:
+    """Yield a function that adds to a progress bar on standard error. Print nothing else meanwhile.
+
+    The bar shows amounts and `total` divided by `unit`.
+    """
     if not is_shown():
-        yield from items
+        yield lambda _: None
         return
 
-    rest = iter(items)
-    due = monotonic() + DELAY_SECONDS
+    steps = count() if total is None else range(total // unit)
+    bar = click.progressbar(steps, label=label, show_pos=True, width=0, file=sys.stderr)
     done = 0
-    for item in rest:
-        yield item
-        done += 1
-        if monotonic() >= due:
-            break
-    else:
-        return
+    due = monotonic() + DELAY_SECONDS
+    is_drawn = False
 
-    # The bar only counts. Given a generator, it shows no total.
-    counted: Iterable[object] = range(len(items)) if isinstance(items, Sized) else (item for item in rest)
-    with click.progressbar(counted, label=label, show_pos=True, width=0, file=sys.stderr) as bar:
-        for item in rest:
-            if monotonic() >= due:
-                bar.update(done - bar.pos)
-                due = monotonic() + _REDRAW_SECONDS
+    def advance(amount: int) -> None:
+        nonlocal done, due, is_drawn
+        done += amount
+        if monotonic() < due:
+            return
+
+        if not is_drawn:
+            stack.enter_context(bar)
+            stack.callback(lambda: bar.update(done // unit - bar.pos))
+            is_drawn = True
+        bar.update(done // unit - bar.pos)
+        due = monotonic() + _REDRAW_SECONDS
+
+    with ExitStack() as stack:
+        yield advance
+
+
+def tracked(label: str, items: Iterable[T]) -> Iterator[T]:
+    """Yield the items, and count them in a progress bar."""
+    with counting(label, len(items) if isinstance(items, Sized) else None) as advance:
+        for item in items:
             yield item
-            done += 1
-        bar.update(done - bar.pos)
+            advance(1)

@@ -33,7 +33,7 @@ def shown(monkeypatch, items, stdout=Terminal, stderr=Terminal, output=None, del
 
 def test_a_long_run_shows_progress_on_a_terminal(monkeypatch):
     assert "3/3" in shown(monkeypatch, [0, 1, 2])
-    assert shown(monkeypatch, iter([0, 1, 2])).split("\r")[-1].split()[-2] == "3"
+    assert "]  3" in shown(monkeypatch, iter([0, 1, 2]))
 
 
 @pytest.mark.parametrize(

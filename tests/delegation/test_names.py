@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 from keystoneauth1 import exceptions
 
-from moorage.delegation.admin.names import KeystoneNames, service_names
+from moorage.delegation.admin.names import MAX_LOOKUPS, KeystoneNames, service_names
 
 OBJECTS = {
     ("users", "1"): {"user": {"name": "alice", "domain_id": "default"}},
@@ -24,6 +24,17 @@ def test_names_are_read_once_and_include_another_domain():
 
     assert [names.user(id) for id in "412412"] == ["4", "alice", "alice@corp"] * 2
     assert cloud.read_keystone.call_count == 4
+
+
+def test_after_the_last_lookup_the_names_that_grants_store_are_shown():
+    cloud = Mock(read_keystone=Mock(side_effect=lambda *path: OBJECTS.get(path, {})))
+    warnings = []
+    names = KeystoneNames(cloud, warnings.append)
+    for number in range(MAX_LOOKUPS):
+        names.project(str(number))
+
+    assert (names.user("4", ("bob", "3")), warnings) == ("bob@corp", [])
+    assert (names.user("1"), names.user("2"), len(warnings)) == ("1", "2", 1)
 
 
 def test_a_refused_login_is_not_repeated():

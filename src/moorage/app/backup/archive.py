@@ -18,6 +18,7 @@ from moorage.apiserver.storage.store import FORMAT as STORE_FORMAT
 from moorage.app.machine.remembered_options import RECORD
 from moorage.core.errors import InputError
 from moorage.node.pods.users import USER_SEED
+from moorage.progress import counting
 
 FORMAT = 1
 HEADER = "moorage-backup.json"
@@ -26,7 +27,8 @@ STORE = "store.db"
 SERVICE_BLOCK = "node/services"
 VOLUME_DEPTH = 4
 """The number of parts in `volumes/NAMESPACE/CLAIM/UID`."""
-_CHUNK = 1 << 20
+_MIB = 1 << 20
+_CHUNK = _MIB
 _MAX_HEADER = 4096
 _MAX_NAME = 255
 _ANOTHER = "Nothing was restored. Use another backup"
@@ -39,8 +41,8 @@ def _describe(entry: tarfile.TarInfo) -> bytes:
     return json.dumps([entry.name, entry.type.decode(), entry.mode, entry.size, entry.linkname]).encode()
 
 
-class _Hashing:
-    """A source for tarfile that hashes what is read."""
+class _Observed:
+    """A source that also passes what is read to `update`."""
 
     def __init__(self, source: IO[bytes], update: Callable[[bytes], None]) -> None:
         self._source = source
@@ -51,17 +53,25 @@ class _Hashing:
         self._update(chunk)
         return chunk
 
+    def seek(self, position: int, /) -> int:
+        return self._source.seek(position)
+
 
 class Writer:
     """Adds entries to an archive. A directory must be added before its contents."""
 
-    def __init__(self, tar: tarfile.TarFile) -> None:
+    def __init__(self, tar: tarfile.TarFile, advance: Callable[[int], None]) -> None:
         self._tar = tar
+        self._advance = advance
         self.digest = hashlib.sha256()
 
     def add(self, entry: tarfile.TarInfo, content: IO[bytes] | None = None) -> None:
         self.digest.update(_describe(entry))
-        self._tar.addfile(entry, _Hashing(content, self.digest.update) if content else None)
+        self._tar.addfile(entry, _Observed(content, self._note) if content else None)
+
+    def _note(self, chunk: bytes) -> None:
+        self.digest.update(chunk)
+        self._advance(len(chunk))
 
     def add_bytes(self, name: str, content: bytes) -> None:
         entry = tarfile.TarInfo(name)
@@ -77,26 +87,32 @@ class Writer:
 @contextmanager
 def writing(out: IO[bytes]) -> Iterator[Writer]:
     with (
+        counting("writing MiB", unit=_MIB) as advance,
         gzip.GzipFile("", "wb", compresslevel=3, fileobj=out) as packed,
         tarfile.open(fileobj=packed, mode="w|") as tar,
     ):
-        writer = Writer(tar)
+        writer = Writer(tar, advance)
         header = {"format": FORMAT, "storeFormat": STORE_FORMAT, "moorage": __version__}
         writer.add_bytes(HEADER, json.dumps(header).encode())
         yield writer
         writer.add_bytes(CHECKSUM, writer.digest.hexdigest().encode())
 
 
-def read(source: IO[bytes], name: str, sink: Sink = lambda _entry, _content: None) -> None:
+def read(source: IO[bytes], name: str, sink: Sink | None = None) -> None:
     """Validate the whole archive, passing each entry to `sink`. The checksum is known only at the end.
 
     Raises:
         InputError: the archive is damaged, unsafe or of a newer format.
     """
+    size = source.seek(0, io.SEEK_END)
     source.seek(0)
     try:
-        with gzip.GzipFile(mode="rb", fileobj=source) as packed, tarfile.open(fileobj=packed, mode="r|") as tar:
-            _read_entries(tar, name, sink)
+        with (
+            counting("extracting MiB" if sink else "verifying MiB", size, _MIB) as advance,
+            gzip.GzipFile(mode="rb", fileobj=_Observed(source, lambda chunk: advance(len(chunk)))) as packed,
+            tarfile.open(fileobj=packed, mode="r|") as tar,
+        ):
+            _read_entries(tar, name, sink or (lambda _entry, _content: None))
             while packed.read(_CHUNK):  # gzip checks its CRC and length at the end
                 pass
     except (tarfile.TarError, gzip.BadGzipFile, zlib.error, EOFError, ValueError) as error:

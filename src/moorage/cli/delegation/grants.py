@@ -182,15 +182,21 @@ def list_grants(cloud: Cloud, received: bool, names: bool, output: str, **filter
     elif not (grants or is_complete):
         click.echo("note: only credentials with system scope list the grants of other projects and domains", err=True)
 
+    def grantor(item: JsonObject) -> str:
+        return keystone.user(item["grantor_user_id"], (item.get("grantor_name"), item["domain_id"]))
+
+    def project(item: JsonObject) -> str:
+        return keystone.project(item["target"]["project_id"], (item.get("project_name"), item["project_domain_id"]))
+
     limits = {"SERVICES": lambda item: item.get("services", "all")}
     print_records(
         grants,
         output,
         {
             "ID": itemgetter("id"),
-            "GRANTOR": lambda item: keystone.user(item["grantor_user_id"]),
+            "GRANTOR": grantor,
             "GRANTEE": lambda item: _grantee(item["grantee"], service_names, keystone.user),
-            "PROJECT": lambda item: keystone.project(item["target"]["project_id"]),
+            "PROJECT": project,
             "ROLES": itemgetter("roles"),
             **(limits if any("services" in item for item in grants) else {}),
             "STATE": _state,

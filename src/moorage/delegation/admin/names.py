@@ -15,28 +15,39 @@ if TYPE_CHECKING:
     from .cloud import Cloud
 
 MAX_LOOKUPS: Final = 200
+_NOT_STORED: Final = (None, "")
 
 
 class KeystoneNames:
-    """Looks up each ID once. An ID stays as it is if the object is gone or the caller may not read it."""
+    """Looks up each ID once. An ID stays as it is if the object is gone or the caller may not read it.
+
+    After MAX_LOOKUPS, it uses `stored`, which is the name and domain ID that a grant has recorded.
+    """
 
     def __init__(self, cloud: Cloud | None, warn: Callable[[str], None]) -> None:
         self._cloud = cloud
         self._warn = warn
         self._found: dict[tuple[str, str], JsonObject] = {}
+        self._has_warned = False
 
-    def user(self, id: str) -> str:
-        return self._name("user", id)
+    def user(self, id: str, stored: tuple[str | None, str] = _NOT_STORED) -> str:
+        return self._name("user", id, stored)
 
-    def project(self, id: str) -> str:
-        return self._name("project", id)
+    def project(self, id: str, stored: tuple[str | None, str] = _NOT_STORED) -> str:
+        return self._name("project", id, stored)
 
-    def _name(self, kind: str, id: str) -> str:
+    def _name(self, kind: str, id: str, stored: tuple[str | None, str]) -> str:
         """The display name of an object, or its ID if the name is unknown.
 
         A name is unique only within its domain, so any domain but the default one follows an `@`.
         """
-        found = self._read(kind, id)
+        if not id or len(self._found) < MAX_LOOKUPS or (kind, id) in self._found:
+            found = self._read(kind, id)
+        else:
+            found = {"name": stored[0], "domain_id": stored[1]}
+            if not found["name"]:
+                self._warn_once(f"only {MAX_LOOKUPS} are looked up")
+
         if not found.get("name"):
             return id
 
@@ -48,21 +59,21 @@ class KeystoneNames:
     def _read(self, kind: str, id: str) -> JsonObject:
         if self._cloud is None or not id or (kind, id) in self._found:
             return self._found.get((kind, id), {})
-        if len(self._found) >= MAX_LOOKUPS:
-            return self._give_up(f"only {MAX_LOOKUPS} are looked up")
 
         try:
             self._found[kind, id] = self._cloud.read_keystone(f"{kind}s", id).get(kind, {})
         except (exceptions.Forbidden, exceptions.NotFound):
             self._found[kind, id] = {}
         except (exceptions.ClientException, MoorageError):  # further attempts could lock the account
-            return self._give_up("Keystone is unreachable or refuses the login")
+            self._warn_once("Keystone is unreachable or refuses the login")
+            self._cloud = None
+            return {}
         return self._found[kind, id]
 
-    def _give_up(self, why: str) -> JsonObject:
-        self._warn(f"some IDs are shown without their names, because {why}")
-        self._cloud = None
-        return {}
+    def _warn_once(self, why: str) -> None:
+        if not self._has_warned:
+            self._warn(f"some IDs are shown without their names, because {why}")
+        self._has_warned = True
 
 
 def service_names(actors: Iterable[JsonObject]) -> dict[str, str]:
