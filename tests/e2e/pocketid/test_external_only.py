@@ -46,7 +46,7 @@ async def test_only_a_deployed_instance_needs_rights_to_workloads(tmp_path):
             wiki = await api.until(CLIENT.resource, "wiki", holds("Ready"), 60)
             assert list(fake.store.clients) == [wiki["status"]["clientID"]]
 
-            await declare(api, INSTANCE, "deployed", {"appUrl": "https://id.example.org"})
+            await declare(api, INSTANCE, "deployed", {"encryptionKey": {"value": "0123456789abcdef"}})
             deployed = await api.until(INSTANCE.resource, "deployed", holds("Ready", "False", "MissingPermission"), 60)
             assert 'cannot list resource "deployments"' in condition(deployed, "Ready")[2]
             assert not await api.exists(DEPLOYMENTS, "deployed")

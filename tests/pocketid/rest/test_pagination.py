@@ -9,12 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
-from tests.fakes.pocketid.model import Grant
+from tests.fakes.pocketid.model import Grant, Group
 
+from moorage.pocketid.export.inventory import full_inventory
 from moorage.pocketid.rest import requests
 from moorage.pocketid.rest import rows as rest_rows
 from moorage.pocketid.rest.client import InvalidResponse, PocketID
-from moorage.pocketid.rest.errors import TooLarge
+from moorage.pocketid.rest.errors import ListTooLarge, TooLarge
 from moorage.pocketid.rest.memory_budget import PAGE_SIZES, MemoryBudget
 from moorage.pocketid.rest.pagination import Paged, list_all, pattern
 from moorage.pocketid.rest.parsing import group_of
@@ -75,6 +76,32 @@ async def test_names_match_exactly_despite_like_wildcards(pocketid: PocketID) ->
         assert group is not None
         assert group.name == found
     assert await pocketid.find_user_group_named("Plain") is None
+
+
+async def test_memberships_do_not_count_towards_the_limit_of_the_user_list(
+    fake: Fake, pocketid: PocketID, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    user = await pocketid.create_user({"username": "ada", "email": "ada@example.org", "firstName": "Ada"})
+    groups = (Group(f"course-{number}", "Course", 0, users={user.id}) for number in range(100))
+    fake.store.groups = {group.id: group for group in groups}
+    monkeypatch.setattr(rest_rows, "MAX_LIST_SIZE", 10 << 10)
+
+    assert user.id in {item.id for item in await pocketid.list_users()}
+
+    monkeypatch.setattr(rest_rows, "MAX_DISCARDED_SIZE", 10 << 10)
+    with pytest.raises(ListTooLarge):
+        await pocketid.list_users()
+
+
+async def test_export_does_not_read_the_members_of_directory_groups(fake: Fake, pocketid: PocketID) -> None:
+    """A group of all students can exceed the limit of a response."""
+    fake.config["ldapEnabled"] = "true"
+    groups = (Group("students", "Students", 0, ldap_id="cn=students"), Group("team", "Team", 0))
+    fake.store.groups = {group.id: group for group in groups}
+
+    inventory = await full_inventory(pocketid)
+
+    assert {group.name: group.users for group in inventory.groups} == {"students": None, "team": frozenset()}
 
 
 async def test_an_empty_list_is_one_request(pocketid: PocketID) -> None:

@@ -27,6 +27,8 @@ NOT_COMPARED: Final = Gap(
     "skipped", "storage", "add --compare-storage to find wrong sizes, missing images and lost backups"
 )
 _ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+_PAGE_SIZE: Final = 500
+"""Each page must be read within Cinder's RPC timeout. Without Moorage's patches, any page costs as much as all."""
 _DEFAULT_TEMPLATE: Final = "volume-%s"
 
 
@@ -113,6 +115,9 @@ def list_entries(collector: Collector, backend: str) -> dict[str, JsonObject]:
     This list has no link to its next page, and the server sets the size of a page, so a shorter one ends it.
     """
     query = {"cluster" if collector.snapshot.is_cluster(backend) else "host": backend}
+    if collector.snapshot.is_run_by_moorage:
+        query["limit"] = str(_PAGE_SIZE)
+
     path = "/manageable_volumes/detail"
     entries: dict[str, JsonObject] = {}
     page_size = 0

@@ -60,19 +60,20 @@ async def list_inventory(remote: PocketID) -> Inventory:
 async def full_inventory(remote: PocketID) -> Inventory:
     """Fetch the server's inventory, including the details that lists omit.
 
-    Objects that are deleted in the meantime are skipped.
+    Objects that are deleted in the meantime are skipped. So are the members of a directory's groups, which can be
+    too many for one response.
     """
     first = await list_inventory(remote)
-    restricted = [item.id for item in first.clients if item.is_group_restricted]
+    restricted = {item.id for item in first.clients if item.is_group_restricted}
     fresh = await _fetch_each(restricted, remote.get_oidc_client)
-    groups = await _fetch_each([item.id for item in first.groups], remote.get_user_group)
+    groups = await _fetch_each([item.id for item in first.groups if not item.ldap_id], remote.get_user_group)
     ids = [item.id for item in first.clients]
     grants = await _fetch_each(ids, remote.list_api_client_grants) if first.apis else {}
     providers = await _fetch_each(ids, remote.get_oidc_client_scim_service_provider)
     clients = (fresh.get(item.id) if item.id in restricted else item for item in first.clients)
     return Inventory(
         clients=tuple(item for item in clients if item is not None),
-        groups=tuple(groups.values()),
+        groups=(*groups.values(), *(item for item in first.groups if item.ldap_id)),
         apis=first.apis,
         users=first.users,
         grants={id: found for id, found in grants.items() if found},

@@ -97,7 +97,7 @@ class ServerCache:
     clients: Listing[Client] = field(default_factory=lambda: Listing(lambda client: nfc(client.name), keep_truncated))
     groups: Listing[Group] = field(default_factory=Listing)
     apis: Listing[Api] = field(default_factory=Listing)
-    users: Listing[User] = field(default_factory=Listing)
+    users: Listing[User] = field(default_factory=lambda: Listing(lambda user: user.username.casefold()))
     skew: timedelta = timedelta(0)
     unsupported: dict[Feature, datetime] = field(default_factory=dict)
     version: Version | None = None

@@ -159,7 +159,6 @@ class User:
     disabled: Flag
     locale: OptionalText
     claims: Annotated[Items[Claim], Field(alias="customClaims")]
-    groups: Annotated[Items[GroupName], Field(alias="userGroups")]
     ldap_id: Text
     raw: SkipValidation[JsonObject] = field(repr=False)
 

@@ -10,6 +10,7 @@ and hides others. A list without a unique column is therefore read in further or
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import cycle, islice
@@ -18,6 +19,7 @@ from typing import Any, Final, TypeVar
 from moorage.core.secret import SecretText
 
 from .errors import InvalidResponse, TooLarge, Unreachable
+from .json_size import decoded_size
 from .listings import Identified
 from .parsing import list_of, object_of
 from .requests import Call, Caller
@@ -34,13 +36,17 @@ T = TypeVar("T", bound=Identified)
 
 @dataclass(frozen=True, slots=True)
 class Paged:
-    """A list. `sort` is a unique column, or the columns of successive attempts."""
+    """A list. `sort` is a unique column, or the columns of successive attempts.
+
+    `discard` names a large member of each row that is not kept.
+    """
 
     operation: str
     path: str
     sort: tuple[str, ...]
     search: str = ""
     session: SecretText | None = None
+    discard: str = ""
 
     @property
     def name(self) -> str:
@@ -116,11 +122,12 @@ async def _read_pages(
         page = await caller.request(listing.page(number, size, column))
         largest = max(largest, page.weight)
         response = object_of(f"GET {listing.path}", page.body)
-        listed = [read(item) for item in list_of(f"GET {listing.path}", response.get("data"))]
+        items, weight = _kept(listing, list_of(f"GET {listing.path}", response.get("data")), page.weight)
+        listed = [read(item) for item in items]
         new = {row.id: row for row in listed if row.id not in known}
         known.update(new)
 
-        rows.add(list(new.values()), page.weight * len(new) // len(listed) if listed else page.weight)
+        rows.add(list(new.values()), weight * len(new) // len(listed) if listed else weight, page.weight)
         caller.scale.measure(listing.name, rows.weight)
 
         pagination = object_of(f"GET {listing.path}", response.get("pagination"))
@@ -134,6 +141,16 @@ async def _read_pages(
             return None
 
     raise InvalidResponse(f"GET {listing.path}", f"the list does not end after {PAGE_LIMIT} pages")
+
+
+def _kept(listing: Paged, items: list[Any], weight: int) -> tuple[list[Any], int]:
+    """Return the rows of a page without their discarded member, and the memory that they need."""
+    if not listing.discard:
+        return items, weight
+
+    objects = (object_of(f"GET {listing.path}", item) for item in items)
+    kept = [{name: value for name, value in item.items() if name != listing.discard} for item in objects]
+    return kept, decoded_size(json.dumps(kept, separators=(",", ":")).encode())
 
 
 def _count(listing: Paged, pagination: dict[str, Any], name: str) -> int:

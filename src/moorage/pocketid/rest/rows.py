@@ -15,9 +15,11 @@ from .json_size import decoded_size
 from .models import Client
 
 MAX_LIST_SIZE: Final = 64 << 20
-"""Bytes kept per list, or about 20,000 clients."""
+"""Bytes kept per list, or about 20,000 clients or 40,000 users."""
 MAX_READ_SIZE: Final = 4 * MAX_LIST_SIZE
 """Bytes read per list, including truncated data. This bounds the time spent."""
+MAX_DISCARDED_SIZE: Final = 1 << 30
+"""Bytes that are decoded and dropped at once, or about a million group memberships in the list of users."""
 TRUNCATED_SIZE: Final = 1 << 10
 T = TypeVar("T")
 
@@ -32,23 +34,26 @@ class Rows(Generic[T]):
     found: list[T] = field(default_factory=list)
     weight: int = 0
     read_bytes: int = 0
+    discarded: int = 0
 
     def clear(self) -> None:
         self.found = []
-        self.weight = self.read_bytes = 0
+        self.weight = self.read_bytes = self.discarded = 0
 
-    def add(self, rows: Sequence[T], weight: int) -> None:
-        """Add a page of `weight` bytes, or raise `ListTooLarge`."""
+    def add(self, rows: Sequence[T], weight: int, page_weight: int = 0) -> None:
+        """Add rows of `weight` bytes, which are kept from a page of `page_weight`, or raise `ListTooLarge`."""
         self.found += rows
         self.weight += weight
         self.read_bytes += weight
+        self.discarded += max(0, page_weight - weight)
+
         if self.weight > MAX_LIST_SIZE and self.truncate is not None:
             self._truncate_largest(self.truncate)
-        if self.weight > MAX_LIST_SIZE or self.read_bytes > MAX_READ_SIZE:
+        if self.weight > MAX_LIST_SIZE or self.read_bytes > MAX_READ_SIZE or self.discarded > MAX_DISCARDED_SIZE:
             raise ListTooLarge(
                 self.what,
                 f"the list would take more than {MAX_LIST_SIZE >> 20} MiB of memory; ask the server's administrator to"
-                " remove or shrink the largest entries",
+                " remove or shrink the largest entries, or to narrow the LDAP search filters",
             )
 
     def _truncate_largest(self, truncate: Callable[[T], T | None]) -> None:

@@ -118,10 +118,10 @@ async def _with_members(ctx: ReconcileContext, state: GroupState, client: Pocket
     found: set[str] = set()
     missing: list[str] = []
     try:
-        users = await server_cache(ctx, client.url).users.get(client.reader, client.list_users, ctx.now(), state.resync)
-        by_name = {user.username.casefold(): user for user in users.values()}
+        listing = server_cache(ctx, client.url).users
+        users = await listing.get(client.reader, client.list_users, ctx.now(), state.resync)
         for name in declared.usernames or ():
-            user = by_name.get(name.casefold()) or await _named(ctx, client, name)
+            user = next(iter(listing.named(name.casefold())), None) or await _named(ctx, client, name)
             if user is None:
                 missing.append(f"Pocket-ID has no user named {name!r}")
             else:

@@ -6,8 +6,10 @@ import contextlib
 import math
 import os
 import sys
+from collections.abc import Container
 from datetime import datetime, timezone
 from importlib import import_module
+from itertools import islice
 from typing import Any
 
 from .cinder_types import (
@@ -26,6 +28,7 @@ STARTED_AT = "moorage_started_at"
 """A capability of each pool. An operation from before this time was interrupted."""
 _FORMATS = {QCOW2_MAGIC: "qcow2", b"LUKS": "luks"}
 _MAGIC_BYTES = 4
+Entry = dict[str, Any]
 
 
 def initialize_with_start(initialize: Function, manager: Any, *args: Any, **kwargs: Any) -> None:
@@ -36,34 +39,72 @@ def initialize_with_start(initialize: Function, manager: Any, *args: Any, **kwar
     manager.extra_capabilities[STARTED_AT] = now.isoformat(timespec="seconds")
 
 
-def list_images(list_whole: Function, driver: CephVolumeDriver, cinder_volumes: list[Volume], *args: Any) -> Any:
+def list_images(
+    _list_whole: Function,
+    driver: CephVolumeDriver,
+    cinder_volumes: list[Volume],
+    marker: Any,
+    limit: int,
+    offset: int | None,
+    sort_keys: list[str],
+    sort_dirs: list[str],
+) -> Any:
     """List a page of the pool's images with the audit's facts, including images whose removal has not finished.
 
-    The driver reads every image for any page, so it costs nothing to ask it for all.
+    The driver's own list opens every image for any page, and runs `rbd status` for each image of another backend. That
+    exceeds the RPC timeout with a few hundred images, so this opens only those on the page.
     """
-    rbd = import_module("cinder.volume.drivers.rbd")
-    entries = list_whole(driver, cinder_volumes, None, sys.maxsize, 0, [], [])
-    whole = {entry["reference"]["source-name"] for entry in entries}
+    paginate = import_module("cinder.volume.volume_utils").paginate_entries_list
+    volumes = {volume.id for volume in cinder_volumes}
     encrypted = {volume.name for volume in cinder_volumes if volume.encryption_key_id}
 
-    with rbd.RADOSClient(driver) as client:
-        for item in driver.RBDProxy().list2(client.ioctx):
-            with contextlib.suppress(driver.rbd.Error):
-                if item["name"] not in whole and not can_open(client.ioctx, item["name"]):
-                    entry = _entry(item["name"], 0, None, "its removal has not finished")
-                    entries.append(entry | {"extra_info": {"trash_id": item["id"]}})
+    with import_module("cinder.volume.drivers.rbd").RADOSClient(driver) as client:
+        ids = {item["name"]: item["id"] for item in driver.RBDProxy().list2(client.ioctx)}
 
-        page = import_module("cinder.volume.volume_utils").paginate_entries_list(entries, *args)
-        options = {"read_only": True, "client": client.cluster, "ioctx": client.ioctx}
-        for entry in page:
-            name = entry["reference"]["source-name"]
-            with contextlib.suppress(driver.rbd.Error), rbd.RBDVolumeProxy(driver, name, **options) as image:
-                entry["extra_info"] = {key: str(value) for key, value in _facts_of(image).items()}
-                if name in encrypted:
-                    image.set_snap(None)
-                    entry["extra_info"]["format"] = _format_of(image.read(0, _MAGIC_BYTES))
+        def describe(name: str) -> Entry | None:
+            try:
+                return _image_entry(driver, client, name, volumes, is_encrypted=name in encrypted)
+            except driver.rbd.Error:
+                return _half_removed_entry(driver, client, name, ids[name])
 
-    return page
+        if "size" in sort_keys:
+            return paginate([*filter(None, map(describe, ids))], marker, limit, offset, sort_keys, sort_dirs)
+
+        references = [{"reference": {"source-name": name}} for name in ids]
+        following = paginate(references, marker, sys.maxsize, 0, sort_keys, sort_dirs)
+        entries = filter(None, (describe(item["reference"]["source-name"]) for item in following))
+        return list(islice(entries, offset or 0, (offset or 0) + limit))
+
+
+def _image_entry(
+    driver: CephVolumeDriver, client: Any, name: str, volume_ids: Container[str], *, is_encrypted: bool
+) -> Entry:
+    proxy = import_module("cinder.volume.drivers.rbd").RBDVolumeProxy
+    with proxy(driver, name, read_only=True, client=client.cluster, ioctx=client.ioctx) as image:
+        size = image.size()
+        facts: dict[str, Any] = {}
+        with contextlib.suppress(driver.rbd.Error):  # a snapshot may be deleted meanwhile
+            facts |= _facts_of(image)
+            if is_encrypted:
+                image.set_snap(None)
+                facts["format"] = _format_of(image.read(0, _MAGIC_BYTES))
+
+    volume_id = import_module("cinder.volume.volume_utils").extract_id_from_volume_name(name)
+    if volume_id in volume_ids:
+        entry = _entry(name, size, volume_id, "already managed")
+    elif facts.get("watchers", 1):
+        entry = _entry(name, size, None, "volume in use")
+    else:
+        entry = _entry(name, size, None, "volume marked as deleted" if name.endswith(".deleted") else None)
+
+    return entry | {"extra_info": {key: str(value) for key, value in facts.items()} or None}
+
+
+def _half_removed_entry(driver: CephVolumeDriver, client: Any, name: str, image_id: str) -> Entry | None:
+    with contextlib.suppress(driver.rbd.Error):
+        if not can_open(client.ioctx, name):
+            return _entry(name, 0, None, "its removal has not finished") | {"extra_info": {"trash_id": image_id}}
+    return None
 
 
 def _format_of(first_bytes: bytes) -> str:
@@ -130,12 +171,12 @@ def _file_facts(path: str, *, is_encrypted: bool) -> dict[str, str]:
     return {} if magic == QCOW2_MAGIC else {"bytes": str(size)}
 
 
-def _entry(name: str, size: int, volume_id: str | None, reason_not_safe: str) -> dict[str, Any]:
+def _entry(name: str, size: int, volume_id: str | None, reason_not_safe: str | None) -> Entry:
     return {
         "reference": {"source-name": name},
         "size": math.ceil(size / GIB),
         "cinder_id": volume_id,
-        "safe_to_manage": False,
+        "safe_to_manage": reason_not_safe is None,
         "reason_not_safe": reason_not_safe,
         "extra_info": None,
     }
