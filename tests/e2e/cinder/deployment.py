@@ -6,6 +6,7 @@ The kernel of the test machines has no NFS client, so local directories stand in
 import asyncio
 import contextlib
 import subprocess
+import uuid
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -69,6 +70,9 @@ class Session(Cloud):
     async def attach(self, name, type_, block, **spec):
         [backend] = yaml.safe_load_all((EXAMPLES / "cinder-backends" / f"{type_}.yaml").read_text())
         backend["metadata"]["name"] = name
+        if type_ == "rbd":  # each Ceph user needs a libvirt secret of its own
+            block = {"secretUUID": str(uuid.uuid5(uuid.NAMESPACE_OID, block["user"])), **block}
+
         backend["spec"] |= {type_: block, **spec}
         await self.apply([backend])
 
