@@ -14,6 +14,7 @@ from moorage.keystone.backend.reconcile.plan import Failure
 from moorage.keystone.backend.reconcile.roles.apply import for_each, with_error
 from moorage.keystone.backend.settings import markers
 from moorage.keystone.backend.settings.federation.objects import FederationObjects, SchemaRefusal
+from moorage.keystone.backend.settings.mappings.stored_size import size_problem
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Conflict, Identity, NotFound
 from moorage.openstack.identity.errors import NotConnected, Refused, ServerFailed, Unreachable
@@ -202,6 +203,9 @@ async def _mapping(state: FederationState, identity: Identity, plan: CreateMappi
         found = await identity.federation.mapping(plan.id)
         return _updated(state, _objects(state).with_mapping(found or MappingRules(plan.id)))
     except (Refused, ServerFailed, Unreachable) as error:
+        if not isinstance(error, NotConnected) and (problem := size_problem(plan.rules)):
+            raise type(error)(f"mapping {plan.id}", f"{error.why}. The likely cause: {problem}", error.status) from None
+
         # The API does not show Keystone's release, and one without schema 3.0 fails with an unhandled exception.
         is_switch = state.desired_objects.starts_revoking
         if not is_switch or state.terminating or isinstance(error, NotConnected):

@@ -1,0 +1,27 @@
+"""Check that a mapping fits Keystone's database.
+
+On MySQL and MariaDB, the rules are in a TEXT column, and Keystone answers a longer mapping with an unspecific error.
+PostgreSQL and SQLite have no such limit, so Moorage refuses nothing itself.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Final
+
+from moorage.core.meta import JsonObject
+
+MAX_STORED_BYTES: Final = 65_535
+
+
+def size_problem(rules: Sequence[JsonObject]) -> str:
+    """Explain why MySQL cannot store these rules, or return ""."""
+    size = len(json.dumps(json.dumps(rules)))  # Keystone encodes them twice
+    if size <= MAX_STORED_BYTES:
+        return ""
+
+    return (
+        f"the rules take {size} bytes in Keystone's database, and MySQL and MariaDB store only {MAX_STORED_BYTES}."
+        " Combine rules, or run `ALTER TABLE mapping MODIFY rules MEDIUMTEXT NOT NULL` in that database"
+    )
