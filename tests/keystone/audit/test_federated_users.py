@@ -1,10 +1,13 @@
 """The audit of federated users' direct roles, and of the credentials that rest on them."""
 
+import json
+
 import pytest
+from click.testing import CliRunner
 from tests.fakes.keystone.permissive import MAPPINGS, ROLES, error, rule
 from tests.keystone.audit.running import findings, gaps
 
-from moorage.keystone.audit.collect import MAX_FEDERATED_USERS
+from moorage.cli.keystone.audit import command
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 LAB = {"project": {"id": "lab-id", "name": "lab", "domain": {"id": "acme-id", "name": "acme"}}}
@@ -70,12 +73,15 @@ def test_credentials_on_direct_roles(fake, audit):
     assert "ec2-secret" not in repr(result)
 
 
-def test_requests_stop_growing_at_the_limit(fake, audit):
+def test_requests_stop_growing_at_the_limit(fake, monkeypatch):
+    monkeypatch.setattr("moorage.keystone.audit.collect.MAX_FEDERATED_USERS", 10)
+    runner = CliRunner(env=fake.environment | {"OS_CLOUD": None}, catch_exceptions=False)
+
     results = []
     for batch in "ab":
-        for number in range(MAX_FEDERATED_USERS):
+        for number in range(10):
             add_user(fake, f"{batch}{number}")
-        results.append(audit())
+        results.append(json.loads(runner.invoke(command, ["--quiet", "-o", "json"]).stdout))
 
     assert results[0]["requests"] == results[1]["requests"]
     assert [gaps(result) for result in results] == [set(), {("limit", "application credentials of federated users")}]

@@ -1,7 +1,7 @@
 """Edits of a directory that exceeds its size limit, and that only Keystone can reach."""
 
 import pytest
-from tests.keystone.external.harness import stub_harness
+from tests.keystone.external.harness import PROBE_AT, stub_harness
 
 from moorage.app.resources.status import explanation, state_of
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
@@ -80,6 +80,10 @@ async def test_directory_without_a_sample_names_its_size_limit(env):
 
 
 async def test_failure_is_reported_once(env):
+    env.cloud.more_users = ()
+    await env.edit(annotations={PROBE_AT: "now"})
+    await env.converge()
+
     env.cloud.directory_is_down = True
     await env.converge()
 

@@ -1,7 +1,7 @@
 """Read a snapshot of a Keystone with GET requests. A failed request becomes a gap, and the audit continues.
 
 Keystone lists application credentials per user, and shows a trust's roles only one trust at a time. Both are read only
-up to a limit, so that the number of requests does not grow with the number of users.
+up to a limit, so that the audit of any cloud ends.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ from .directories import Directories, try_directories
 from .rules import rule_fault, rules_of, rules_of_provider
 from .snapshot import Collection, Conf, Credential, FederatedUser, GroupRef, Snapshot, has_ended, is_admin_role
 
-MAX_ADMIN_GROUPS: Final = 20
-MAX_ADMINISTRATORS: Final = 50
-MAX_TRUSTS: Final = 100
-MAX_FEDERATED_USERS: Final = 100
+MAX_ADMIN_GROUPS: Final = 200
+MAX_ADMINISTRATORS: Final = 1000
+MAX_TRUSTS: Final = 1000
+MAX_FEDERATED_USERS: Final = 10_000
 _MANY_ASSIGNMENTS: Final = 1000
 _MAX_UNREACHABLE: Final = 5
 """Consecutive requests without a response. A broken directory drops some connections, but not all."""
