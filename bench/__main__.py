@@ -34,7 +34,7 @@ BENCHMARKS = {
     "startup": "moorage --help, lint, status and get",
     "lint": "CPU of moorage lint for 10,000 documents in one namespace, against 1,000",
     "cinder_audit": "requests, CPU and memory of moorage cinder audit with 100,000 volumes, against 10,000",
-    "audit": "requests, CPU and memory of moorage keystone audit with 10,000 role assignments, against 1,000",
+    "width": "CPU and memory of the commands for Keystone on a large real cloud, against a tenth of it",
     "offboard": "requests of moorage keystone offboard with 10,000 users, against 1,000",
     "keystone_plan": "CPU of moorage plan for 200 backends against 20; its requests with 10,000 users",
     "state": "CPU of moorage apply --state for 500 groups against 50, and without a change against a plan",

@@ -12,8 +12,8 @@ from tests.cinder.audit.fake_cinder import FakeCinder
 from tests.fakes.keystone.permissive import serving
 
 from bench.harness.plan import Plan
+from bench.harness.scaling import run_audit, scaling_rows
 from bench.harness.table import Row
-from bench.keystone.audit import run_audit, scaling_rows
 
 PAGE = 1000
 

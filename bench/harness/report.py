@@ -16,13 +16,13 @@ ROOT = Path(__file__).parents[2]
 SECTIONS = {
     "Sizing memory": (
         "RSS is resident memory. `moorage up` is compared with kube-apiserver."
-        " Each other command is compared with its own run on 1000 users.",
+        " Each other command is compared with its own run on a tenth of the input.",
         {
             "memory": ["RSS"],
             "cinder": ["peak RSS"],
             "delegation": ["RSS with"],
             "workloads": ["RSS"],
-            "audit": ["peak RSS"],
+            "width": ["role assignments against 5000, peak RSS"],
             "directory": ["peak RSS"],
         },
     ),

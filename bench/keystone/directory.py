@@ -21,8 +21,8 @@ from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, TLS, Director
 
 from bench.cli.startup import cached_environment
 from bench.harness.plan import Plan
+from bench.harness.scaling import MEASURE
 from bench.harness.table import Row
-from bench.keystone.audit import MEASURE
 
 RSS_GOAL = 150
 _LONG_LENGTH = 0x80

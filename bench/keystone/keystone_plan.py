@@ -20,8 +20,8 @@ from tests.keystone.plan import clouds
 
 from bench.cli.startup import cached_environment
 from bench.harness.plan import Plan
+from bench.harness.scaling import MEASURE
 from bench.harness.table import Row, paired, spread
-from bench.keystone.audit import MEASURE
 
 CPU_GOAL = 12
 

@@ -18,8 +18,8 @@ from tests.keystone.state.harness import directory, open_site
 
 from bench.cli.startup import cached_environment
 from bench.harness.plan import Plan
+from bench.harness.scaling import MEASURE
 from bench.harness.table import Row, paired
-from bench.keystone.audit import MEASURE
 
 
 class _Cost(NamedTuple):

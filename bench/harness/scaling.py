@@ -1,8 +1,4 @@
-"""Requests, CPU time and peak memory of `moorage keystone audit` with 10,000 role assignments, compared with 1,000.
-
-Each run is a whole process against a fake Keystone, so the figures leave out Keystone's own time. Every assignment has its own user,
-project and trust. A tenth of the users are administrators, and another tenth no longer exist.
-"""
+"""Measure the CPU time and peak memory of a whole command, and compare audits of two sizes."""
 
 from __future__ import annotations
 
@@ -11,8 +7,6 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-
-from tests.fakes.keystone.permissive import rule, serving
 
 from bench.cli.startup import cached_environment
 from bench.harness.plan import Plan
@@ -28,10 +22,6 @@ print(1000 * (used.ru_utime + used.ru_stime), used.ru_maxrss / 1024, file=sys.st
 sys.exit(os.waitstatus_to_exitcode(status))
 """
 """A child's peak memory starts at that of its parent, so a small process starts the command."""
-
-
-def measure(plan: Plan) -> list[Row]:
-    return scaling_rows(plan, _run, plan.count(1000), "users and role assignments")
 
 
 def scaling_rows(
@@ -73,20 +63,6 @@ def scaling_rows(
             {"RSS": rss},
         ),
     ]
-
-
-def _run(users: int, folder: Path) -> tuple[float, float, float]:
-    """Return the requests, CPU milliseconds and peak MiB of one audit."""
-    with serving() as fake:
-        fake.add_provider("acme", rule("OIDC-sub"))
-        fake.add_users(users - users // 10, "member")
-        for assignment in fake.assignments[: users // 10]:
-            assignment["user"]["name"] = ""
-        fake.add_users(users // 10, "admin")
-        counts, cpu, rss = run_audit("keystone", fake.environment, folder)
-
-    assert counts["stale"] == users // 10
-    return len(fake.requests), cpu, rss
 
 
 def run_audit(service: str, credentials: dict[str, str], folder: Path) -> tuple[dict[str, int], float, float]:
