@@ -10,6 +10,7 @@ import sys
 import textwrap
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
+from itertools import islice
 from typing import Any, Protocol
 
 import click
@@ -19,6 +20,7 @@ from moorage.core.durations import format_age
 from moorage.core.printable import printable
 
 _MESSAGE_WIDTH = 40
+_JSON_PIECES = 10_000
 
 
 class StreamedTable:
@@ -147,7 +149,11 @@ def print_json(value: Any, *, one_line: bool = False, ascii_only: bool = False) 
 
     `ascii_only` keeps names from a cloud, directory or provider from controlling the terminal.
     """
-    click.echo(json.dumps(value, ensure_ascii=ascii_only, indent=None if one_line else 2))
+    # In parts, because all pieces of a long list would take several times the memory of the list.
+    pieces = json.JSONEncoder(ensure_ascii=ascii_only, indent=None if one_line else 2).iterencode(value)
+    while part := "".join(islice(pieces, _JSON_PIECES)):
+        click.echo(part, nl=False)
+    click.echo()
 
 
 class Printable(Protocol):

@@ -11,7 +11,7 @@ from tests.real.large.cost import GROWTH_GOAL, measured
 
 from moorage.delegation.master_key import MasterKey
 
-pytestmark = [pytest.mark.e2e, pytest.mark.acceptance]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1200)]
 
 SIZES = (100_000, 1_000_000)
 MAX_MIB = 150

@@ -4,9 +4,10 @@ At scale 1, there are 1,000 projects with a member each, 1,200 trusts and 10,000
 
     grantor       grantee
     robot         heat
-    pipeline      the workload `deploy`, in every tenth project. Otherwise heat
     its member    aodh
-    its member    heat, seven times
+    its member    heat, eight times
+
+In every tenth project, one of the last is from `pipeline` to the workload `deploy`. In another tenth, it is from `leaver`.
 
 Seeding takes seconds, so nothing is cached.
 """
@@ -89,17 +90,20 @@ class LargeDelegation(Deployment):
     def _parties(self) -> Iterator[list[SeededGrant]]:
         """Yield rounds of one grant per project."""
         yield [SeededGrant("robot", "heat", project) for project in self.projects]
+
+        others = {0: ("pipeline", WORKLOAD), 5: ("leaver", "heat")}
         yield [
-            SeededGrant("pipeline", "heat" if number % 10 else WORKLOAD, project)
+            SeededGrant(*others.get(number % 10, (member_of(project), "heat")), project)
             for number, project in enumerate(self.projects)
         ]
+
         for grantee in ("aodh", *["heat"] * 7):
             yield [SeededGrant(member_of(project), grantee, project) for project in self.projects]
 
     def _seed_keystone(self) -> None:
         member = self.cloud.roles["member"]
-        users = ["robot", "pipeline", *map(member_of, self.projects)]
-        held = [(user, project) for project in self.projects for user in ("robot", "pipeline", member_of(project))]
+        held = {(grant.grantor, grant.project) for grants in self._parties() for grant in grants}
+        users = {user for user, _ in held}
         trusted = zip(self.trust_ids, self.projects * 2, strict=False)
 
         tables = {

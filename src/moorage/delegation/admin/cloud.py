@@ -25,6 +25,8 @@ from .lookup import Lookup, Unknown, Unresolved, looks_like_id, only_match
 from .service_checks import Reply, log_in, read
 
 SERVICE_TYPE: Final = "delegation"
+_GRANTS_PER_PAGE: Final = 500
+"""Five times the service's default, because Keystone validates the token for every page."""
 
 
 class Cloud:
@@ -66,7 +68,7 @@ class Cloud:
 
     def search_grants(self, query: JsonObject) -> tuple[list[JsonObject], bool]:
         """Return the matches, and whether the service says that the user can see all of them."""
-        pages = list(self._pages("service-grants", query=query))
+        pages = list(self._pages("service-grants", query={**query, "limit": _GRANTS_PER_PAGE}))
         grants = [grant for page in pages for grant in page["service_grants"]]
         return grants, all(page.get("complete") for page in pages)
 

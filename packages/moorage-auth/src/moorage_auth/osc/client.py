@@ -15,6 +15,9 @@ from moorage_auth.transport import Json
 from .lookup import Lookup
 from .responses import PATIENCE_SECONDS, send
 
+_GRANTS_PER_PAGE = 500
+"""Five times the service's default, because Keystone validates the token for every page."""
+
 
 class Workload(NamedTuple):
     """Several grants can share a workload's name, which is unique within its project."""
@@ -60,7 +63,7 @@ class Client:
         return self._list("service_grants", "service-grants", filters)
 
     def search_grants(self, filters: Json) -> Search:
-        pages = list(self._pages("service-grants", filters))
+        pages = list(self._pages("service-grants", {**filters, "limit": _GRANTS_PER_PAGE}))
         grants = [grant for page in pages for grant in page["service_grants"]]
         return Search(grants, all(page.get("complete") for page in pages))
 
