@@ -15,6 +15,7 @@ from pathlib import Path
 import yaml
 from tests.keystone.external.harness import NAMESPACE
 from tests.keystone.plan import clouds
+from tests.real.cloud_in_use import ENDPOINTS
 from tests.real.large.cost import GROWTH_GOAL, Measured
 from tests.real.large.keystone import large_keystone
 from tests.real.large.keystone_site import PLAN_HAS_CHANGES, STATE, Site, group
@@ -115,7 +116,7 @@ def _provider(site: Site) -> Iterator[Figure]:
     truth = site.large.truth
     projects = islice(cycle(truth.projects), round(990 * truth.scale))
 
-    backend = clouds.oidc("partner")
+    backend = clouds.oidc("partner", endpoints=ENDPOINTS)
     backend["spec"]["groups"] += [group(f"g{number}", "member", project) for number, project in enumerate(projects)]
     site.declare(backend)
 

@@ -151,20 +151,23 @@ def test_provider_is_adopted_and_a_narrowed_rule_names_who_keeps_a_role(site, la
     assert large.federated_login(members[0]).status == 201
 
 
-@pytest.mark.parametrize(("domain", "user", "status"), [(DIRECTORY_DOMAIN, "u11", 1), (PROVIDER, "f11", 0)])
-def test_offboard_removes_the_roles_of_one_user(site, large, domain, user, status):
-    """Only the directory can end the password login of its user."""
-
+def test_offboard_removes_the_roles_of_one_directory_user(site, large):
     def projects_of(name):
-        listed = large.cloud.admin("GET", f"/role_assignments?user.id={actor_id('user', domain, name)}")
+        listed = large.cloud.admin("GET", f"/role_assignments?user.id={actor_id('user', DIRECTORY_DOMAIN, name)}")
         return {item["scope"]["project"]["id"] for item in listed["role_assignments"]}
 
     def seeded(name):
         return {id_of(item.project) for item in large.truth.assignments if item.actor == name}
 
-    assert projects_of(user) == seeded(user)
-    site.moorage(f"keystone offboard {user} --domain {domain} --yes", status)
-    assert (projects_of(user), projects_of(f"{user}1")) == (set(), seeded(f"{user}1"))
+    assert projects_of("u12") == seeded("u12")
+    site.moorage(f"keystone offboard u12 --domain {DIRECTORY_DOMAIN} --yes", status=1)  # the password still works
+    assert (projects_of("u12"), projects_of("u121")) == (set(), seeded("u121"))
+
+
+def test_offboard_blocks_one_federated_user(site, large):
+    assert large.federated_login("f12").status == 201
+    site.moorage(f"keystone offboard f12 --domain {PROVIDER} --yes")
+    assert [large.federated_login(name).status for name in ("f12", "f121")] == [401, 201]
 
 
 async def test_operator_grants_roles_and_edits_a_directory_that_only_keystone_reaches(operator, site, large):
