@@ -129,6 +129,7 @@ def _cinders():
             "volume": {
                 "deployment": _deployment(RECREATE, name="cinder", component="volume"),
                 "sidecarResources": RESOURCES,
+                "imageConversion": {"sizeGiB": 200, "storageClassName": "local"},
                 "migrateTo": ["NFS", "RBD"],
             },
             "backup": {
