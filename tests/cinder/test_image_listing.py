@@ -1,13 +1,16 @@
 """A page of a pool's images costs only its own images. tests/e2e/large/test_cinder.py lists a real pool."""
 
+import json
 import sys
 from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
 
+from moorage.cinder.audit.storage import list_entries
 from moorage.cinder.scripts.patches import report_facts
 from moorage.cinder.scripts.patches.report_facts import GIB
+from moorage.core.remote_errors import RemoteError
 
 
 class RbdError(Exception):
@@ -72,3 +75,18 @@ def test_only_an_unused_whole_image_is_safe_to_manage(pool):
     assert [name for name, entry in page.items() if entry["safe_to_manage"]] == ["free"]
     assert page["managed"]["cinder_id"] == "managed"
     assert page["removed"]["extra_info"] == {"trash_id": "id-removed"}
+
+
+def test_audit_continues_with_smaller_pages_after_a_timeout(pool):
+    pool.images = {f"{number:04}": [] for number in range(620)}
+
+    def get(path, query):
+        after = json.loads(query["marker"])["source-name"] if "marker" in query else None
+        if after and int(query["limit"]) > 100:
+            raise RemoteError(f"GET {path}", "Cinder answered 500", 500)
+        return {"manageable-volumes": list(pool.page(after, int(query["limit"])).values())}
+
+    snapshot = SimpleNamespace(is_run_by_moorage=True, is_cluster=lambda _backend: False)
+    collector = SimpleNamespace(api=SimpleNamespace(get=get), snapshot=snapshot)
+
+    assert list_entries(collector, "cinder@rbd").keys() == pool.images.keys()

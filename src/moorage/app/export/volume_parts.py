@@ -81,8 +81,8 @@ def shared_secrets(
     places = {}
     exported = {backend.name for backend in backends}
     for name, section in current.backends.items():
-        uuid, user = (section.options.get(option, Value()).text() for option in ("rbd_secret_uuid", "rbd_user"))
-        if uuid and user and name not in exported:
+        uuid, user = (section.options.get(option, Value()).data for option in ("rbd_secret_uuid", "rbd_user"))
+        if isinstance(uuid, str) and isinstance(user, str) and name not in exported:
             owners[uuid] = (name, user)
             places[name] = section.place
 

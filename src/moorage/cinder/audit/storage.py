@@ -27,7 +27,8 @@ NOT_COMPARED: Final = Gap(
     "skipped", "storage", "add --compare-storage to find wrong sizes, missing images and lost backups"
 )
 _ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-_PAGE_SIZE: Final = 500
+_PAGE_SIZE: Final = "500"
+_SMALL_PAGE_SIZE: Final = "50"
 """Each page must be read within Cinder's RPC timeout. Without Moorage's patches, any page costs as much as all."""
 _DEFAULT_TEMPLATE: Final = "volume-%s"
 
@@ -116,24 +117,36 @@ def list_entries(collector: Collector, backend: str) -> dict[str, JsonObject]:
     """
     query = {"cluster" if collector.snapshot.is_cluster(backend) else "host": backend}
     if collector.snapshot.is_run_by_moorage:
-        query["limit"] = str(_PAGE_SIZE)
+        query["limit"] = _PAGE_SIZE
 
     path = "/manageable_volumes/detail"
     entries: dict[str, JsonObject] = {}
     page_size = 0
 
-    while page := collector.api.get(path, query)["manageable-volumes"]:
+    while page := _read_page(collector, path, query):
         if page[-1]["reference"]["source-name"] in entries:
             raise RemoteError(f"GET {path}", "Cinder returned the same page twice")
 
         entries |= {entry["reference"]["source-name"]: entry for entry in page}
-        if len(page) < page_size:
+        if len(page) < min(page_size, int(query.get("limit", page_size))):
             break
 
         page_size = len(page)
         query["marker"] = json.dumps(page[-1]["reference"])
 
     return entries
+
+
+def _read_page(collector: Collector, path: str, query: dict[str, str]) -> list[JsonObject]:
+    """Read one page. A busy service times out, which Cinder reports as 500, so `query` then gets a smaller limit."""
+    try:
+        return list(collector.api.get(path, query)["manageable-volumes"])
+    except RemoteError as error:
+        if error.status < 500 or query.get("limit") != _PAGE_SIZE:
+            raise
+
+    query["limit"] = _SMALL_PAGE_SIZE
+    return _read_page(collector, path, query)
 
 
 def _images(listings: Mapping[Store, Mapping[str, JsonObject]]) -> list[Image]:
