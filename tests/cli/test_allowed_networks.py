@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from tests.cli.conftest import Run
 
-from moorage.app.operator import allowed_networks
+from moorage.cli.options import allowed_networks
 from moorage.core.addresses import parse_networks
 from moorage.core.errors import InputError
 

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 
 from moorage.app.systems import CONTROLLERS, KINDS, SYSTEMS, admissions_of
 from moorage.core import cluster_domain as dns_domain
-from moorage.core.addresses import Network, UnusableNetwork, parse_networks
+from moorage.core.addresses import Network
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.core.names import dns1123_label, dns1123_subdomain
@@ -139,13 +139,6 @@ def _certificates(options: RunOptions, client: Client, namespace: str) -> Certif
         return Files(Path(options.webhook_certificates))
     host = urlsplit(options.webhook_url or "").hostname
     return SelfManagedCA(client, WebhookLocation(namespace=namespace, extra_names=(host,) if host else ()))
-
-
-def allowed_networks(text: str) -> tuple[Network, ...]:
-    try:
-        return parse_networks(text)
-    except UnusableNetwork as error:
-        raise InputError("--allow-private-networks / --federation-metadata-allow-cidrs", str(error)) from error
 
 
 async def _register(client: Client, url: str, systems: Sequence[str] = ()) -> None:

@@ -69,10 +69,6 @@ def command(
 
     Example:  moorage apply --wait -f keystone.yaml
     """
-    from moorage.app.resources.apply import InvalidManifestsError, apply_manifests
-    from moorage.app.wait.applied import access_changes, prepare_wait
-    from moorage.cli.wait_loop import follow_change
-
     seconds = wait_seconds(timeout, wait=wait)
     target = Target(kubeconfig, context, namespace)
     found, skipped, _ = read_manifests((*filenames, *paths), target)
@@ -81,6 +77,10 @@ def command(
 
         request = Request(found, namespace or "default", prune=prune, skipped=skipped)
         change_cloud(options, request, dry_run=dry_run, current=current)
+
+    from moorage.app.resources.apply import InvalidManifestsError, apply_manifests
+    from moorage.app.wait.applied import access_changes, prepare_wait
+    from moorage.cli.wait_loop import follow_change
 
     async def warn_of_access_changes(client: Client, resources: Sequence[Named], earlier: Container[str]) -> None:
         for version, change in (await access_changes(client, resources)).items():

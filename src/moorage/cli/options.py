@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -11,6 +12,9 @@ from moorage.app.machine import DEFAULT_DATA
 from moorage.cli import completers
 from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
+
+if TYPE_CHECKING:
+    from moorage.core.addresses import Network
 
 
 def _seconds(option: str, text: str) -> float:
@@ -99,3 +103,13 @@ fail_on_option = click.option(
     default="broken",
     help="Exit with status 1 if a finding is at least this severe.",
 )
+
+
+def allowed_networks(text: str) -> tuple[Network, ...]:
+    """Parse the value of `allowed_networks_option`."""
+    from moorage.core.addresses import UnusableNetwork, parse_networks
+
+    try:
+        return parse_networks(text)
+    except UnusableNetwork as error:
+        raise InputError("--allow-private-networks / --federation-metadata-allow-cidrs", str(error)) from error

@@ -12,6 +12,7 @@ from moorage.cli import completers
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import (
     Output,
+    allowed_networks,
     allowed_networks_option,
     context_option,
     namespace_option,
@@ -19,7 +20,7 @@ from moorage.cli.options import (
     output_option,
 )
 from moorage.cli.output import print_report
-from moorage.cli.state import check_state_options, current_option, out_option, prune_option, state_option
+from moorage.cli.state import check_state_options, current_option, out_option, prune_option, read_current, state_option
 
 if TYPE_CHECKING:
     from moorage.app.plan.report import PlanReport
@@ -75,9 +76,6 @@ def command(
     """
     import asyncio
 
-    from moorage.app.export.current.read import read_any_tool
-    from moorage.app.operator import allowed_networks
-    from moorage.app.plan.file_settings import with_installed_files
     from moorage.app.plan.resources import load, refuse_other_systems
     from moorage.app.plan.simulation import simulate
     from moorage.app.plan.stand_ins import with_stand_ins
@@ -95,14 +93,14 @@ def command(
         refuse_other_systems(manifests)
 
     allowed = allowed_networks(federation_metadata_allow_cidrs)
-    deployment = read_any_tool(current)
+    add_installed_files = read_current(current)
 
     def complete(resources: Resources) -> Resources:
         """Add the installed files, and stand-ins for missing Secrets unless the plan is for a cluster.
 
         A Secret that a cluster lacks would really block its backend, so it gets no stand-in.
         """
-        resources = with_installed_files(resources, deployment)
+        resources = add_installed_files(resources)
         return resources if kubeconfig or context else with_stand_ins(resources)
 
     with open_cloud(os_cloud) as region:

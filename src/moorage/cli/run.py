@@ -6,6 +6,7 @@ import click
 
 from moorage.cli import completers
 from moorage.cli.options import (
+    allowed_networks,
     allowed_networks_option,
     context_option,
     kubeconfig_option,
@@ -85,7 +86,7 @@ def command(
 
     Example:  moorage run --no-webhooks --kubeconfig ~/.kube/config
     """
-    from moorage.app.operator import RunOptions, allowed_networks, run_operator
+    from moorage.app.operator import RunOptions, run_operator
 
     run_operator(
         RunOptions(

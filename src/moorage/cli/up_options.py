@@ -21,8 +21,7 @@ from moorage.app.machine.remembered_options import (
     remembered_options,
 )
 from moorage.app.machine.run import UpOptions, extra_images, nfs_mounts
-from moorage.app.operator import allowed_networks
-from moorage.cli.options import non_negative_seconds, positive_seconds
+from moorage.cli.options import allowed_networks, non_negative_seconds, positive_seconds
 from moorage.cli.output import print_note, print_warning
 from moorage.core.errors import InputError, StorageError
 from moorage.node.network.publish import parse_publications

@@ -6,7 +6,7 @@ from tests.export.kolla_folder import DOMAIN, DOMAIN_FILE, GLOBALS, OVERRIDE, PR
 from tests.export.manifests import cloud, ldap, oidc
 
 from moorage.app.export.current.read import read_any_tool
-from moorage.app.plan.file_settings import with_installed_files
+from moorage.app.plan.installed_files import with_installed_files
 from moorage.app.plan.resources import Resources, created, terminating
 
 ACME = oidc(identityProviderName="acme")[0]

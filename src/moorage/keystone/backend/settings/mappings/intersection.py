@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 
 from moorage.keystone.backend.settings.compare.edits import id_source
-from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
+from moorage.keystone.backend.settings.compare.effects import RuleSet
 from moorage.keystone.mapping.rules import keystone_rules, remote_entry
 from moorage.keystone.types.federation import MappingRemote, MappingRule
 
@@ -15,8 +16,9 @@ def intersections(old: Sequence[MappingRule], new: Sequence[MappingRule]) -> Ite
 
     A rule that no longer matches can uncover the user or the projects of another rule, but groups only add up.
     """
-    added = [rule for rule in new if rule not in old]
-    edits = [(rule, [rule] if rule in new else [item for item in added if _may_replace(item, rule)]) for rule in old]
+    old_rules, new_rules = set(old), set(new)
+    added = [(rule, grants_of(rule)) for rule in new if rule not in old_rules]
+    edits = [(rule, [rule] if rule in new_rules else _possible_replacements(rule, added)) for rule in old]
 
     # Another provider may have other names for all values of a claim. That is ruled out once one of them keeps a grant.
     kept = (expected_values([rule]) & expected_values(replacements) for rule, replacements in edits if grants_of(rule))
@@ -24,7 +26,11 @@ def intersections(old: Sequence[MappingRule], new: Sequence[MappingRule]) -> Ite
 
     pairs = [(rule, _narrowed(rule, replacements, known_claims)) for rule, replacements in edits]
     rules = tuple(after for _, after in pairs if after)
-    if all(_keeps_users(before, after, rules) for before, after in pairs):
+    by_user = defaultdict(list)
+    for rule in rules:
+        by_user[_user(rule)].append(rule)
+
+    if all(_keeps_users(before, after, by_user) for before, after in pairs):
         yield rules
     yield tuple(filter(None, (after if _gives_only_groups(before) else before for before, after in pairs)))
 
@@ -69,25 +75,39 @@ def _admits(rule: MappingRule, entry: MappingRemote, value: str) -> bool:
     return value in listed or not listed
 
 
-def _may_replace(added: MappingRule, old: MappingRule) -> bool:
-    if not grants_of(old):
-        return bool(_user(added))
+def _possible_replacements(old: MappingRule, added: Sequence[tuple[MappingRule, set[str]]]) -> list[MappingRule]:
+    """Select from the added rules, each of which comes with its grants. A placeholder may stand for any name."""
+    old_grants = grants_of(old)
+    if not old_grants:
+        return [rule for rule, _ in added if _user(rule)]
+    if _has_placeholder(old_grants):
+        return [rule for rule, _ in added]
 
-    has_placeholder = any("{" in name for name in grants_of(added) | grants_of(old))  # it may stand for any name
-    return added.remote == old.remote or has_placeholder or not grants_of(added).isdisjoint(grants_of(old))
+    return [
+        rule
+        for rule, grants in added
+        if not grants.isdisjoint(old_grants) or _has_placeholder(grants) or rule.remote == old.remote
+    ]
 
 
-def _keeps_users(before: MappingRule, after: MappingRule | None, rules: Sequence[MappingRule]) -> bool:
+def _has_placeholder(names: set[str]) -> bool:
+    return "{" in "".join(names)
+
+
+def _keeps_users(before: MappingRule, after: MappingRule | None, by_user: Mapping[str, list[MappingRule]]) -> bool:
     """Whether nobody who stops matching this rule gets another user ID from the remaining rules."""
-    others = [{"remote": keystone_rules([rule])[0]["remote"]} for rule in rules if _user(rule) != _user(before)]
-    if not _user(before) or not others:
+    user = _user(before)
+    others = [rule for source, rules in by_user.items() if source != user for rule in rules] if user else []
+    if not others:
         return True
     if after is None:
         return False
 
     # The other rules must match only users who pass the new conditions.
     conditions = [remote_entry(entry) for entry in after.remote if entry not in before.remote]
-    return Effect.WIDENS_ACCESS not in of_rules([{"remote": conditions}], others)
+    matched = ({"remote": [remote_entry(entry) for entry in rule.remote]} for rule in others)
+    narrowed = RuleSet([{"remote": conditions}])
+    return not conditions or all(narrowed.covers(RuleSet([rule])) for rule in matched)
 
 
 def _user(rule: MappingRule) -> str:

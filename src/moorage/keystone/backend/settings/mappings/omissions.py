@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from difflib import SequenceMatcher
-from itertools import pairwise, product
+from itertools import pairwise
+from operator import itemgetter
 from typing import Final, NamedTuple
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import Edit
 from moorage.core.listing import join_limited
 from moorage.keystone.backend.settings.compare.edits import mapped_user
-from moorage.keystone.backend.settings.compare.effects import Effect, claim_of, of_rules
+from moorage.keystone.backend.settings.compare.effects import RuleSet, claim_of
 from moorage.keystone.backend.settings.federation.native_claims import remote_id_key
 from moorage.keystone.backend.settings.federation.user_ids import claims_without_own_condition
 from moorage.keystone.mapping.rules import LISTS, keystone_rules
@@ -24,7 +24,7 @@ from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule, MappingUser
 
 from .intersection import grants_of
-from .rule_edits import words_of
+from .rule_edits import Wording, changed_rules
 
 _PRESENCE: Final = ""
 """The kind of an entry without a list, which only requires its claim."""
@@ -68,34 +68,41 @@ def compare_rules(accepted: Sequence[MappingRule], spec: Spec, replaced: Collect
     `replaced` has the keys of omissions to ignore, because an earlier edit has stated their replacements.
     """
     declared = spec.mappings or ()
+    predecessors = _predecessors(accepted, declared)
+    if not predecessors:
+        return Comparison([], declared)
+
     omissions = []
     restored = list(declared)
+    in_effect = RuleSet(keystone_rules(accepted))
+    has_user = any(map(_user_of, declared))
+    unchecked_claims = claims_without_own_condition(spec)
 
-    for position, old in sorted(_predecessors(accepted, declared).items()):
+    for position, old in sorted(predecessors.items()):
         path = f"spec.mappings[{position}]"
         new = declared[position]
 
         lost = {
             entry: edit
             for entry, edit in _lost_restrictions(f"{path}.remote", old, new)
-            if not _is_enforced_anyway(entry, spec, position) and _key(old, entry) not in replaced
+            if not _is_enforced_anyway(entry, spec, unchecked_claims[position]) and _key(old, entry) not in replaced
         }
         with_entries = _with_entries(old, new, lost)
-        if _changes_access(accepted, with_entries, new):
+        if _changes_access(in_effect, with_entries, new):
             omissions += [Omission(edit, _key(old, entry)) for entry, edit in lost.items()]
             restored[position] = with_entries
 
         user = _user_of(old)
-        if user and (edit := _lost_user(f"{path}.local", user, new, declared)):
+        if user and (edit := _lost_user(f"{path}.local", user, new, has_user=has_user)):
             omissions.append(Omission(edit, _key(old, user)))
             restored[position] = _with_user(restored[position], user)
 
     return Comparison(omissions, tuple(restored))
 
 
-def _is_enforced_anyway(entry: MappingRemote, spec: Spec, position: int) -> bool:
+def _is_enforced_anyway(entry: MappingRemote, spec: Spec, unchecked_claims: set[str]) -> bool:
     """Whether the entry only repeats the check of the issuer, or of an empty user ID."""
-    refuses_empty_id = entry.not_any_of == ("",) and entry.type in claims_without_own_condition(spec)[position]
+    refuses_empty_id = entry.not_any_of == ("",) and entry.type in unchecked_claims
     return refuses_empty_id or entry.type == remote_id_key(spec)
 
 
@@ -111,33 +118,48 @@ def _predecessors(accepted: Sequence[MappingRule], declared: Sequence[MappingRul
 
     Rules have no names, so the most similar ones are paired first, and each is paired only once.
     """
-    removed = [rule for rule in accepted if rule not in declared]
-    added = [position for position, rule in enumerate(declared) if rule not in accepted]
+    removed, added = changed_rules(accepted, declared)
+    old_rules = [_Traits.of(rule) for rule in dict.fromkeys(removed)]
+    new_rules = {position: _Traits.of(rule) for position, rule in added.items()}
 
-    def likeness(pair: tuple[MappingRule, int]) -> tuple[bool, float]:
-        old, new = pair[0], declared[pair[1]]
-        return _shares_grant(old, new), SequenceMatcher(None, words_of(old), words_of(new)).quick_ratio()
-
-    candidates = [(old, position) for old, position in product(removed, added) if _continues(old, declared[position])]
+    candidates = [
+        (old.likeness(new), number, position)
+        for number, old in enumerate(old_rules)
+        for position, new in new_rules.items()
+        if new.continues(old)
+    ]
 
     pairs: dict[int, MappingRule] = {}
-    for old, position in sorted(candidates, key=likeness, reverse=True):
-        if position not in pairs and old not in pairs.values():
-            pairs[position] = old
+    paired = set()
+    for _, number, position in sorted(candidates, key=itemgetter(0), reverse=True):
+        if position not in pairs and number not in paired:
+            pairs[position] = old_rules[number].rule
+            paired.add(number)
     return pairs
 
 
-def _continues(old: MappingRule, new: MappingRule) -> bool:
-    """Whether the new rule gives something that the old one gave. Other groups or projects make it a new rule."""
-    if grants_of(old) and grants_of(new):
-        return _shares_grant(old, new)
+class _Traits(NamedTuple):
+    """What pairing compares, derived only once for each rule."""
 
-    # A new rule with neither a user nor a grant is what the lost `user` line of a rule leaves behind.
-    return bool(_user_of(old) and (_user_of(new) or not grants_of(new)))
+    rule: MappingRule
+    grants: set[str]
+    has_user: bool
+    wording: Wording
 
+    @classmethod
+    def of(cls, rule: MappingRule) -> _Traits:
+        return cls(rule, grants_of(rule), bool(_user_of(rule)), Wording(rule))
 
-def _shares_grant(old: MappingRule, new: MappingRule) -> bool:
-    return not grants_of(old).isdisjoint(grants_of(new))
+    def continues(self, old: _Traits) -> bool:
+        """Whether this rule gives something that the old one gave. Other groups or projects make it a new rule."""
+        if old.grants and self.grants:
+            return not old.grants.isdisjoint(self.grants)
+
+        # A new rule with neither a user nor a grant is what the lost `user` line of a rule leaves behind.
+        return old.has_user and (self.has_user or not self.grants)
+
+    def likeness(self, other: _Traits) -> tuple[bool, float]:
+        return not self.grants.isdisjoint(other.grants), self.wording.likeness(other.wording)
 
 
 # --- remote entries
@@ -249,10 +271,10 @@ def _with_entries(old: MappingRule, new: MappingRule, lost: Collection[MappingRe
     return new.model_copy(update={"remote": tuple(entries)})
 
 
-def _changes_access(accepted: Sequence[MappingRule], restored: MappingRule, new: MappingRule) -> bool:
+def _changes_access(in_effect: RuleSet, restored: MappingRule, new: MappingRule) -> bool:
     """Whether the omission matters. It does not if other conditions imply the lost one, or other rules give as much."""
-    effects = (of_rules(keystone_rules([rule]), keystone_rules([new])) for rule in (restored, *accepted))
-    return all(Effect.WIDENS_ACCESS in found for found in effects)
+    edited = RuleSet(keystone_rules([new]))
+    return not (RuleSet(keystone_rules([restored])).covers(edited) or in_effect.covers(edited))
 
 
 # --- the user
@@ -263,9 +285,9 @@ def _user_of(rule: MappingRule) -> MappingUser | None:
     return MappingUser.model_validate(user) if user else None
 
 
-def _lost_user(path: str, old: MappingUser, new: MappingRule, declared: Sequence[MappingRule]) -> Edit | None:
+def _lost_user(path: str, old: MappingUser, new: MappingRule, *, has_user: bool) -> Edit | None:
     """Describe a lost name, or the loss of the only user. Keystone then takes Apache's REMOTE_USER instead."""
-    if not any(map(_user_of, declared)):
+    if not has_user:
         effect = "users get new accounts that are named by the web server, without their roles and resources"
         return Edit(f"{path}.user", "a mapped user", "", effect)
 

@@ -14,7 +14,7 @@ from moorage.keystone.mapping.rules import honors_domains, remote_entry
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule
 
-from .schema_version import declared_version, moved_projects, projects_in_groups_domain
+from .schema_version import projects_in_groups_domain
 
 _HEADER_KEY: Final = re.compile(r"HTTP_[A-Za-z0-9_-]+")
 _ALWAYS_FORWARDED: Final = frozenset({"IDP", "NAME_ID"})
@@ -148,12 +148,16 @@ def _moved_projects(spec: Spec, local: MappingLocal) -> Iterator[str]:
 
     A domain that was meant for `groups` also applies to projects from schema 2.0 on.
     """
+    positions = projects_in_groups_domain(spec, local)
+    if not positions or local.domain is None:
+        return
+
     # Admission refuses the projects that the default version would move.
-    if not honors_domains(declared_version(spec)) or moved_projects(spec) or local.domain is None:
+    if spec.mapping_schema_version is None or not honors_domains(spec.mapping_schema_version):
         return
 
     domain = local.domain.id or local.domain.name
-    for index in projects_in_groups_domain(spec, local):
+    for index in positions:
         yield f"projects[{index}].domain: defaults to the groups' domain {domain}, not {spec.domain.name}; set it"
 
 
