@@ -141,6 +141,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/other-operators.md
           - reference/database-servers.md
           - reference/manifests.md
+          - reference/limits.md
       - Systems:
           - reference/keystone-operations.md
           - reference/ldap.md

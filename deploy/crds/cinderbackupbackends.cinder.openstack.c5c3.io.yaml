@@ -184,7 +184,7 @@ spec:
                 additionalProperties:
                   type: string
                 description: More options of the backup service's `[DEFAULT]` section. Options that Moorage sets are refused.
-                maxProperties: 128
+                maxProperties: 32
                 x-kubernetes-validations:
                 - rule: self.all(k, size(k) <= 256 && size(self[k]) <= 1024)
                   message: keys may have at most 256 characters and values at most 1024

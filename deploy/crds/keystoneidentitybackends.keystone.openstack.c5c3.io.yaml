@@ -1004,7 +1004,7 @@ spec:
                   type: string
                 description: Further options of the [ldap] section by their bare name. Options that a typed field renders
                   are refused.
-                maxProperties: 128
+                maxProperties: 32
                 x-kubernetes-validations:
                 - rule: self.all(k, k.size() <= 256 && self[k].size() <= 1024)
                   message: an option name may have at most 256 characters, a value at most 1024

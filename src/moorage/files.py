@@ -82,6 +82,14 @@ def write_atomic(path: Path, content: bytes, mode: int = 0o600, *, owner: int | 
         raise OSError(error.errno, error.strerror, str(path)) from error
 
 
+def append_durably(path: Path, content: bytes) -> None:
+    """Add to an existing file. The content is on disk when this returns, but a power cut may leave only its start."""
+    with open(os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC), "ab") as file:
+        file.write(content)
+        file.flush()
+        os.fsync(file.fileno())
+
+
 def write_if_changed(path: Path, content: bytes, mode: int = 0o600, *, owner: int | None = None) -> bool:
     """Call `write_atomic` unless the file already has this content. Return whether it was written."""
     try:

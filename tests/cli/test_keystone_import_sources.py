@@ -6,9 +6,11 @@ import json
 import pytest
 import yaml
 
+from moorage.app.export.current.read import read_deployment
 from moorage.app.keystone.import_backends import ImportOptions, import_files
 from moorage.core.errors import InputError
 from moorage.core.unfilled import unfilled
+from moorage.keystone.backend.settings.mappings.simulation import try_rules
 from moorage.keystone.importing.federation import Provider
 
 PASSWORD = "hunter2-xyzzy"
@@ -120,3 +122,31 @@ def test_external_blocks_other_names(tmp_path, claim):
     result = imported(tmp_path, mapping("OIDC-sub", claim), "acme.json", external=True)
     assert result.left_out
     assert "spec.mappings[0].remote[1].type" in dict(unfilled(result.backend))
+
+
+@pytest.mark.parametrize(
+    ("directives", "expected"),
+    [
+        ("OIDCRemoteUserClaim preferred_username@", "ann@id.example.org/realm"),
+        ("OIDCRemoteUserClaim preferred_username", "ann"),
+        ("", "2@id.example.org/realm"),
+        ("OIDCRemoteUserClaim email ^(.*)@", None),
+        ("AuthType oauth20\nOIDCOAuthVerifyJwksUri https://id.example.org/keys", None),
+        (None, None),
+    ],
+)
+def test_remote_user_keeps_its_value_or_becomes_a_placeholder(tmp_path, directives, expected):
+    site = tmp_path / "site.conf"
+    discovery = "https://id.example.org/realm/.well-known/openid-configuration"
+    site.write_text(f"OIDCProviderMetadataURL {discovery}\nOIDCClientID keystone\n{directives}\n")
+    current = read_deployment([] if directives is None else [site])
+    (tmp_path / "sso.json").write_text(json.dumps(mapping("REMOTE_USER")))
+
+    options = ImportOptions("keystone", "openstack", None, "sso", Provider("oidc"), current=current)
+    (result,) = import_files([str(tmp_path / "sso.json")], options).values()
+
+    is_unfilled = "spec.mappings[0].remote[0].type" in dict(unfilled(result.backend))
+    assert is_unfilled is (expected is None)
+    if expected:
+        login = try_rules(result.spec["mappings"], {"sub": "2", "preferred_username": "ann"})
+        assert login.mapped.user["name"] == expected

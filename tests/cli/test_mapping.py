@@ -192,3 +192,23 @@ def test_folder_with_one_federated_backend_is_accepted(moorage: Run, valid_backe
     assert "contains no KeystoneIdentityBackend\nGive a file with a backend of type OIDC or SAML" in done.stderr
     done = moorage("mapping", "test", EXAMPLE, *words)
     assert "contains LDAP backends only, and those have no mapping" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("user", "groups"),
+    [
+        ("REMOTE_USER", "OIDC-groups"),
+        ("eppn", "affiliation"),
+        ("openstack_user", "MELLON_groups"),
+        ("HTTP_OIDC_SUB", "OIDC-groups"),
+    ],
+)
+def test_claim_that_is_spelled_like_a_remote_type_arrives(moorage: Run, user: str, groups: str) -> None:
+    rules = [
+        {"remote": [{"type": user}, {"type": groups, "any_one_of": ["ops"]}], "local": [{"user": {"name": "{0}"}}]}
+    ]
+    claims = ("--claim", f"{user}=ann", "--claim", f"{groups}=ops")
+
+    done = moorage("mapping", "test", "-", *claims, "-o", "json", given=json.dumps(rules))
+
+    assert (done.returncode, json.loads(done.stdout)["user"]["name"]) == (0, "ann")

@@ -62,6 +62,14 @@ def test_reading_commands_import_no_model(served, command: str) -> None:
     assert "pydantic" not in _loaded(*command.split(), "--kubeconfig", str(served.kubeconfig))
 
 
+def test_plan_imports_no_other_system() -> None:
+    modules = ("cli.plan", "cli.state", "app.plan.simulation", "app.state.session", "app.plan.stand_ins")
+    script = f"import sys, {', '.join(f'moorage.{name}' for name in modules)}; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", script], text=True, timeout=120).split()
+
+    assert [name for name in loaded if name.startswith(("moorage.cinder.types", "moorage.pocketid.types"))] == []
+
+
 def test_help_imports_no_resource_types() -> None:
     loaded = _loaded("--help")
     assert not loaded.intersection((*HEAVY, "pydantic_core", "yaml", "moorage.schema", "moorage.keystone"))

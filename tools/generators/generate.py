@@ -56,6 +56,7 @@ def generated() -> dict[str, str]:
     """Map repository-relative paths to their generated text."""
     import chart
     import reference_audit
+    import reference_limits
     import reference_patches
     import reference_reasons
     from images import RECIPES
@@ -77,6 +78,8 @@ def generated() -> dict[str, str]:
     files |= {f"docs/reference/{name}": text for name, text in pages().items()}
     for page in (reference_audit, reference_patches):
         files[page.PAGE] = page.with_tables((ROOT / page.PAGE).read_text(encoding="utf-8"))
+    limits = (ROOT / reference_limits.PAGE).read_text(encoding="utf-8")
+    files[reference_limits.PAGE] = reference_limits.with_tables(limits, files)
     files[reference_reasons.PAGE] = reference_reasons.page(files)
 
     # Neither distribution may import the other.

@@ -6,7 +6,7 @@ from tests.fakes.keystone.permissive import MAPPINGS, rule
 from moorage.core.errors import InputError
 from moorage.keystone.audit.checks import find_faults, find_verdicts
 from moorage.keystone.audit.checks.advisories import check_version
-from moorage.keystone.audit.snapshot import Collection, Snapshot
+from moorage.keystone.audit.snapshot import Collection, Conf, Snapshot
 
 ADMIN = [{"name": "p", "roles": [{"name": "admin"}]}]
 DATABASE = "[database]\nconnection = sqlite://\n"
@@ -35,6 +35,26 @@ FLAGGED = {"c": {"identity": {"driver": "ldap"}, "ldap": {"user_enabled_attribut
 )
 def test_verdict(id, state, result):
     assert find_verdicts(Snapshot("https://a.test/v3", **state))[id].result == result
+
+
+@pytest.mark.parametrize(
+    ("option", "value", "reopened"),
+    [
+        ("allow_insecure_application_credential_trust_escalation", "True", {"OSSA-2026-015", "CVE-2026-80182"}),
+        ("allow_insecure_admin_trust_cross_project_credentials_access", "yes", {"CVE-2026-90460"}),
+        ("allow_insecure_anything_new", "true", set()),
+        ("revoke_by_id", "false", set()),
+        ("allow_insecure_application_credential_trust_escalation", "false", None),
+    ],
+)
+def test_option_that_turns_a_protection_off(option, value, reopened):
+    snapshot = Snapshot("https://a.test/v3", version="30.0.0", conf=Conf({("security_compliance", option): value}))
+
+    found = [finding for finding in find_faults(snapshot) if finding.id == "protection-turned-off"]
+    assert [option in str(finding) for finding in found] == [True] * (reopened is not None)
+    assert {id for id, verdict in find_verdicts(snapshot).items() if verdict.result == "affected"} == (
+        reopened or set()
+    )
 
 
 @pytest.mark.parametrize("version", ["", "27", "2025.1", "2025.1.0", "3.14.0", "30.0.0.0rc1"])

@@ -157,7 +157,7 @@ class Apply:
 
     def __init__(self, monkeypatch, files):
         self.log = []
-        self.store = SimpleNamespace(version=0, cache=None)
+        self.store = SimpleNamespace(version=0, cache=None, only_changed=lambda *_: None)
         self._files = files
         self._monkeypatch = monkeypatch
 

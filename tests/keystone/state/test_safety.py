@@ -171,6 +171,7 @@ async def test_next_run_finishes_a_killed_one(tmp_path, before, after, command):
             try:
                 with (
                     fenced(file, "write_atomic", fence),
+                    fenced(file, "append_durably", fence),
                     fenced(published, "write_if_changed", fence, is_new_content),
                     fenced(published, "replace_files", fence),
                     fenced(Api, "call", fence, lambda _api, method, _path: method != "GET"),

@@ -20,6 +20,7 @@ from moorage.core.unfilled import MARKER, placeholder, unfilled
 from moorage.core.yamlwrite import dump_all
 from moorage.keystone.importing import federation, ldap, oidc, templates
 from moorage.keystone.importing.conf_file import Settings
+from moorage.keystone.importing.remote_user import without_remote_user
 from moorage.keystone.importing.result import Imported, resource_name
 from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import Finding
@@ -99,11 +100,15 @@ def _import_mapping(source: Source, options: ImportOptions) -> Imported:
     rules = list(mapping.rules)
     if not options.is_literal:
         rules = templates.without_templates(rules, "rules", result.left_out)
-    federation.convert(source.label, rules, options.provider, result, version=mapping.version)
 
     config = options.current.oidc_config
-    if "oidc" in result.spec and not options.provider.issuer and len(config.issuers) == 1:
-        result.spec["oidc"]["issuer"] = config.issuers[0]
+    issuer = options.provider.issuer or (config.issuers[0] if len(config.issuers) == 1 else None)
+    if federation.type_of(source.label, rules, options.provider) == "oidc":
+        rules = without_remote_user(rules, config, issuer, result.key.name)
+    federation.convert(source.label, rules, options.provider, result, version=mapping.version)
+
+    if "oidc" in result.spec and issuer:
+        result.spec["oidc"]["issuer"] = issuer
     oidc.fill_in(result, config, source.read_beside)
     return result
 

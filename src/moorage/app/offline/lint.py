@@ -6,6 +6,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
+from moorage.app.offline.limits import with_way_on
 from moorage.app.systems import admissions_of
 from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, Key, value_at
@@ -167,7 +168,9 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
     result = lint(passed, stored, admissions)
 
     order = {place: at for at, place in enumerate(dict.fromkeys((item.file, item.document) for item in given))}
-    findings = sorted((*findings, *result.findings), key=lambda finding: order[finding.file, finding.document])
+    findings = sorted(
+        map(with_way_on, (*findings, *result.findings)), key=lambda finding: order[finding.file, finding.document]
+    )
     return result._replace(objects=result.objects + refused, findings=tuple(findings))
 
 

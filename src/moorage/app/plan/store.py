@@ -27,10 +27,17 @@ class Store:
             for index in spec.indices:
                 self.cache.reflector(index.resource).add_index(index.name, index.values, declared=index.declared)
 
+        self._changes: list[tuple[ResourceType, Key]] = []
         self.version = 0
         for obj in objects:
             self.cache.note(types[obj["kind"]], obj)
             self.version = max(self.version, version_of(obj))
+
+    def only_changed(self, resource: ResourceType, since: int) -> set[Key] | None:
+        """Return the keys that were written after a version, or None if anything else has happened too."""
+        changes = self._changes[len(self._changes) - (self.version - since) :]
+        is_only_updates = all(kind == resource and self.cache.get(kind, key) for kind, key in changes)
+        return {key for _, key in changes} if is_only_updates else None
 
     def fenced(self, _guard: Callable[[], None]) -> Self:
         return self
@@ -47,7 +54,7 @@ class Store:
         return await self.apply(resource, obj)
 
     async def apply(self, resource: ResourceType, obj: JsonObject, **_options: object) -> JsonObject:
-        self.version += 1
+        self._note_change(resource, key_of(obj))
         metadata = {"uid": str(uuid.uuid4()), **obj["metadata"], "resourceVersion": str(self.version)}
         stored = obj | {"metadata": metadata}
 
@@ -61,3 +68,8 @@ class Store:
         for obj in self.cache.list(resource):
             if is_terminating(obj) and not obj["metadata"].get("finalizers"):
                 self.cache.forget(resource, key_of(obj), obj["metadata"]["uid"])
+                self._note_change(resource, key_of(obj))
+
+    def _note_change(self, resource: ResourceType, key: Key) -> None:
+        self.version += 1
+        self._changes.append((resource, key))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Mapping
 from contextlib import aclosing
 from datetime import UTC, datetime
@@ -13,11 +12,9 @@ from moorage.app.connection.selection import Named, read
 from moorage.app.connection.service_lookup import find_keystone
 from moorage.app.resources.status import state_of
 from moorage.app.wait.watch import until
-from moorage.core import conditions
-from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT, HeldChange, held_change_of
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.health import PROBE_AT
-from moorage.core.meta import JsonObject, Key, annotations_of, key_of, status_of, text_at
+from moorage.core.meta import JsonObject, Key, annotations_of, text_at
 from moorage.core.pause import PAUSE, PAUSED, RESTORED
 from moorage.core.reconcile_request import RECONCILE_AT
 from moorage.core.timestamps import format_timestamp
@@ -27,7 +24,6 @@ from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.types.oidcclient import REFRESH, REGENERATE
 
-_REVISION: Final = re.compile(rf"{re.escape(FORCE_ROLLOUT)}=([\w-]+)")
 _LONG_AGO: Final = "2000-01-01T00:00:00Z"
 
 
@@ -73,40 +69,6 @@ async def until_paused(client: Client, named: Named, seconds: float) -> None:
     except TimeoutError:
         why = "the pause is stored, but the operator has not confirmed it"
         raise RefusedError(str(named), why, "Check that the operator runs, and is of this release") from None
-
-
-def held_change(obj: JsonObject) -> HeldChange:
-    """Return the change that is held back now and can be forced, or raise RefusedError."""
-    subject = f"{obj['kind']} {key_of(obj)}"
-    status = status_of(obj)
-    if status.get("observedGeneration", 0) < obj["metadata"].get("generation", 0):
-        raise RefusedError(subject, "its latest change has not been reconciled yet", "Try again in a moment")
-
-    held = held_change_of(obj)
-    if held is None and "health" not in status:
-        held = _from_older_operator(status)
-
-    if held is None:
-        raise RefusedError(subject, "no change is held back", "Apply the change first, and read its outcome")
-    if not held.revision:
-        why = f"this change cannot be forced: {held.message}"
-        raise RefusedError(subject, why, "Fix the cause, or revert the edit")
-    return held
-
-
-def _from_older_operator(status: JsonObject) -> HeldChange | None:
-    """Derive the held change from the conditions of a status that an older operator wrote.
-
-    Releases up to 0.4 store neither `health` nor `heldChange`, and give the revision only in a message.
-    """
-    failing = [item for item in conditions.from_wire(status.get("conditions")) if not item.is_true]
-    for item in sorted(failing, key=lambda item: item.type == "Ready"):  # Ready only repeats its cause
-        # The controller's sentence comes last, after any text from a directory or a manifest.
-        if revisions := _REVISION.findall(item.message):
-            return HeldChange(item.reason, revisions[-1], item.message)
-
-    unforceable = [item for item in failing if item.reason == CHANGE_HELD_BACK]
-    return HeldChange(CHANGE_HELD_BACK, "", unforceable[0].message) if unforceable else None
 
 
 async def rotate_client_secret(client: Client, named: Named) -> str:

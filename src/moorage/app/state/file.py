@@ -1,4 +1,7 @@
-"""The state file: an ExternalKeystone and its backends with their status, and no Secret."""
+"""The state file: an ExternalKeystone and its backends with their status, and no Secret.
+
+It is one JSON document. A run appends its steps as further lines, and merges them into the document when it ends.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,8 @@ import json
 import os
 import uuid
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from functools import reduce
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,7 +19,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from moorage.core.digest import json_digest
 from moorage.core.errors import ExternalError, InputError, StorageError
-from moorage.files import LARGE_FILE, read_limited, write_atomic
+from moorage.files import LARGE_FILE, append_durably, read_limited, write_atomic
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 
@@ -30,6 +34,27 @@ class Past(BaseModel):
     backends: list[dict[str, Any]] = []
     groups: dict[str, list[dict[str, Any]]] = {}
     providers: dict[str, list[dict[str, Any]]] = {}
+
+    def joined(self, other: Past) -> Past:
+        def lists(own: dict[str, list[Any]], more: dict[str, list[Any]]) -> dict[str, list[Any]]:
+            return own | {uid: [*own.get(uid, ()), *items] for uid, items in more.items()}
+
+        return self.model_copy(
+            update={
+                "backends": [*self.backends, *other.backends],
+                "groups": lists(self.groups, other.groups),
+                "providers": lists(self.providers, other.providers),
+            }
+        )
+
+
+class Step(BaseModel):
+    """New versions of some backends, and what those no longer record."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    backends: list[dict[str, Any]]
+    removed: Past
 
 
 class State(BaseModel):
@@ -54,6 +79,12 @@ class State(BaseModel):
     released: list[str] = []
     history: list[Past] = []
 
+    def after(self, step: Step) -> State:
+        changed = {obj["metadata"]["uid"]: obj for obj in step.backends}
+        backends = [changed.get(obj["metadata"]["uid"], obj) for obj in self.backends]
+        history = [*self.history[:-1], *(past.joined(step.removed) for past in self.history[-1:])]
+        return self.model_copy(update={"backends": backends, "history": history})
+
 
 def read_state(path: Path) -> State | None:
     """Return None if the file does not exist. Raises InputError if it is not an intact state."""
@@ -65,25 +96,41 @@ def read_state(path: Path) -> State | None:
         raise InputError(str(path), f"cannot be read: {error.strerror}", "Name a file with --state") from None
 
     try:
-        return _parse(path, json.loads(content))
+        text = content.decode(json.detect_encoding(content)).lstrip()
+        document, end = json.JSONDecoder().raw_decode(text)
+        return _parse(path, document, _appended(text[end:]))
     except (ValueError, RecursionError):
         raise InputError(str(path), "is damaged, or is not a state file", _RESTORE) from None
 
 
-def _parse(path: Path, document: object) -> State:
+def _appended(text: str) -> list[Any]:
+    """Parse the lines after the document. A last line that a crash has cut short was never acted on."""
+    *lines, unterminated = text.split("\n")
+    entries = [json.loads(line) for line in lines if line.strip()]
+    with suppress(ValueError):
+        entries.append(json.loads(unterminated))
+    return entries
+
+
+def _parse(path: Path, document: object, entries: list[Any]) -> State:
     if not isinstance(document, dict) or not isinstance(document.get("moorageState"), int):
         raise ValueError("no format")
     if document.pop("moorageState") != FORMAT:
         raise InputError(str(path), f"has another format than {FORMAT}", "Use the release of Moorage that wrote it")
 
     # An edit or a merge could drop a role from the record, and that role would then never be revoked.
-    if document.pop("checksum", None) != json_digest(document):
-        raise InputError(str(path), "was edited, merged or damaged: its checksum does not match", _RESTORE)
+    checksum = document.pop("checksum", None)
+    _check(path, checksum, document)
+    for entry in entries:
+        if not isinstance(entry, dict):
+            raise ValueError("no step")
+        previous, checksum = checksum, entry.pop("checksum", None)
+        _check(path, checksum, [previous, entry])
 
     if isinstance(document.get("keystone"), dict):
         document["history"] = document["keystone"].pop("history", [])
 
-    state = State.model_validate(document)
+    state = reduce(State.after, map(Step.model_validate, entries), State.model_validate(document))
     for backend in state.backends:
         BACKEND.parse(backend)
     if state.backends:
@@ -91,17 +138,37 @@ def _parse(path: Path, document: object) -> State:
     return state
 
 
-def write_state(path: Path, state: State) -> None:
+def _check(path: Path, checksum: object, content: object) -> None:
+    if checksum != json_digest(content):
+        raise InputError(str(path), "was edited, merged or damaged: its checksum does not match", _RESTORE)
+
+
+def write_state(path: Path, state: State) -> str:
+    """Replace the file, and return its checksum."""
     content = state.model_dump(exclude={"history"})
     if state.history:
         content["keystone"]["history"] = [past.model_dump(exclude_defaults=True) for past in state.history]
 
-    document = {"moorageState": FORMAT, "checksum": json_digest(content), **content}
+    checksum = json_digest(content)
+    document = {"moorageState": FORMAT, "checksum": checksum, **content}
 
     try:
         write_atomic(path.resolve(), f"{json.dumps(document, indent=1)}\n".encode())
     except OSError as error:
         raise _unwritable(path, error) from None
+    return checksum
+
+
+def append_step(path: Path, step: Step, previous_checksum: str) -> str:
+    """Add a step to the file, and return its checksum. That covers the previous one, so no line can go missing."""
+    content = step.model_dump(exclude_defaults=True)
+    checksum = json_digest([previous_checksum, content])
+
+    try:
+        append_durably(path.resolve(), f"{json.dumps({'checksum': checksum, **content})}\n".encode())
+    except OSError as error:
+        raise _unwritable(path, error) from None
+    return checksum
 
 
 @contextmanager

@@ -19,25 +19,31 @@ MAX_REVISIONS: Final = 1000
 
 def history_after(old: State, new: State) -> list[Past]:
     """Return the history of `new`, which is about to replace `old`."""
-    history = [past.model_copy(deep=True) for past in old.history]
+    history = list(old.history)
     if old.revision not in ("", new.revision):
         history.append(Past(revision=old.revision))
-    if not history:
-        return []
-
-    past = history[-1]
-    successors = {_uid(obj): obj for obj in new.backends}
-    for backend in old.backends:
-        successor = successors.get(_uid(backend), {})
-        if not is_terminating(backend) and (not successor or is_terminating(successor)):
-            past.backends.append(backend)
-
-        for group in _removed_roles(backend, successor):
-            past.groups.setdefault(_uid(backend), []).append(group)
-        for provider in _providers_beside(_applied(backend, "identityProviders"), successor):
-            past.providers.setdefault(_uid(backend), []).append(provider)
+    if history:
+        history[-1] = history[-1].joined(removals(old.backends, new.backends))
 
     return history[-MAX_REVISIONS:]
+
+
+def removals(old: Sequence[JsonObject], new: Sequence[JsonObject]) -> Past:
+    """Return what the old backends record and the new ones do not, without a revision."""
+    removed = Past(revision="")
+    successors = {_uid(obj): obj for obj in new}
+
+    for backend in old:
+        successor = successors.get(_uid(backend), {})
+        if not is_terminating(backend) and (not successor or is_terminating(successor)):
+            removed.backends.append(backend)
+
+        if groups := list(_removed_roles(backend, successor)):
+            removed.groups[_uid(backend)] = groups
+        if providers := _providers_beside(_applied(backend, "identityProviders"), successor):
+            removed.providers[_uid(backend)] = providers
+
+    return removed
 
 
 def is_behind(record: Record, state: State) -> bool:

@@ -2,24 +2,26 @@
 
 The controllers record an intent in the status before they act on it, so the state is saved before each write to the
 cloud. A new revision goes into the file before the record, and the file names both until the record has it.
+After that, a save appends only the backends that changed, so its cost does not depend on the others.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.apiserver.patch import merge_patch
 from moorage.app.plan.store import Store
 from moorage.core.errors import ExternalError
-from moorage.core.meta import JsonObject, key_of
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.keystone.audit.api import Api
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.openstack.identity.errors import IdentityError
 
 from .declare import Declaration
-from .file import State, write_state
-from .history import history_after
+from .file import State, Step, append_step, write_state
+from .history import history_after, removals
 from .published import published_in, released_in, save_published
 from .record import Record, check_unchanged, domains_of, new_revision, read_records, reclaimed_records, store_record
 
@@ -36,20 +38,51 @@ class Journal:
     declaration: Declaration
     store: Store
     _has_revision: bool = False
-    _saved_version: int = -1
+    _saved_version: int | None = None
+    _checksum: str = ""
+    _has_steps: bool = False
 
     def before_write(self) -> None:
         if self._saved_version == self.store.version:
             return
 
         try:
-            self._save(changes_cloud=True)
+            if not self._append_step():
+                self._save(changes_cloud=True)
         except IdentityError as error:  # a controller would take this for the result of its own request
             raise ExternalError("the state's record in Keystone", str(error), "Run the command again") from None
         self._saved_version = self.store.version
 
     def finish(self) -> None:
         self._save(changes_cloud=False)
+
+    def _append_step(self) -> bool:
+        """Save the changed backends alone. Return False if the whole state must be saved instead."""
+        if self._saved_version is None or not self._checksum:
+            return False
+        keys = self.store.only_changed(BACKEND.resource, self._saved_version)
+        if keys is None:
+            return False
+
+        backends = self._backends(keys)
+        records = read_records(self.api)
+        check_unchanged(self.path, self.record, records)
+        if reclaimed_records(self.path, self.state, backends, records):
+            return False
+
+        uids = {obj["metadata"]["uid"] for obj in backends}
+        previous = [obj for obj in self.state.backends if obj["metadata"]["uid"] in uids]
+        step = Step(backends=backends, removed=removals(previous, backends))
+
+        # A failed append may leave half a line, after which only a whole save is safe.
+        checksum, self._checksum, self._has_steps = self._checksum, "", True
+        self._checksum = append_step(self.path, step, checksum)
+        self.state = self.state.after(step)
+        return True
+
+    def _backends(self, keys: Iterable[Key]) -> list[JsonObject]:
+        found = (self.store.cache.get(BACKEND.resource, key) for key in sorted(keys))
+        return [_lasting_part(obj) for obj in found if obj]
 
     def _save(self, *, changes_cloud: bool) -> None:
         current = self._current()
@@ -100,14 +133,17 @@ class Journal:
         state = state.model_copy(update={"history": history_after(self.state, state)})
 
         if not self.state.revision:  # but they name their state, which must therefore exist
-            write_state(self.path, state)
-            self.state = state
+            self._replace(state)
 
         if self.out is not None:
             save_published(self.out, state, self.published(), (self.state.revision, state.revision))
-        if state != self.state:
-            write_state(self.path, state)
-            self.state = state
+        if state != self.state or self._has_steps:
+            self._replace(state)
+
+    def _replace(self, state: State) -> None:
+        self._checksum = write_state(self.path, state)
+        self._has_steps = False
+        self.state = state
 
 
 def _lasting_part(backend: JsonObject) -> JsonObject:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
+from moorage.app.connection.kind_names import KIND_NAMES
 from moorage.app.offline.lint import lint_manifests
-from moorage.app.systems import KINDS
 from moorage.core.errors import InputError
 from moorage.core.meta import Key
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -31,7 +31,7 @@ def _unclear_documents(manifests: Sequence[Manifest]) -> Iterator[str]:
 
     A backend with a wrong kind has fields that the kind lacks, or still refers to its Keystone.
     """
-    ours = {kind.kind for kind in KINDS}
+    ours = {kind.kind for kind in KIND_NAMES}
     others = [item for item in manifests if item.kind != BACKEND.kind]
 
     for item in others:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 
 from moorage.app.plan.changes import Change, describe
 from moorage.app.plan.overlay import Overlay, Write
@@ -10,9 +11,10 @@ from moorage.app.plan.resources import Resources
 from moorage.app.plan.runner import Runner
 from moorage.app.plan.transport import Query, Transport
 from moorage.core.addresses import Network
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.http.client import Call
 from moorage.http.endpoint import Response
+from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.runtime.lockouts import Lockouts
 from moorage.runtime.spec import Event
 
@@ -72,9 +74,15 @@ class Writing(Transport):
 
     def _check_files(self) -> None:
         store = self._journal.store
-        if store.version != self._checked_version:
-            self.unplanned += self._approval.unplanned_files(self._resources, store.cache)
-            self._checked_version = store.version
+        if store.version == self._checked_version:
+            return
+
+        resources = self._resources
+        if keys := store.only_changed(BACKEND.resource, self._checked_version):
+            resources = replace(resources, backends=[obj for obj in resources.backends if key_of(obj) in keys])
+
+        self.unplanned += self._approval.unplanned_files(resources, store.cache)
+        self._checked_version = store.version
 
     def _preview(self, method: str, path: str, body: JsonObject) -> Change:
         """Describe a write as a change, by running it on an overlay.

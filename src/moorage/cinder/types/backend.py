@@ -113,7 +113,7 @@ class CinderBackendSpec(Model):
     extra_options: dict[str, str] | None = field(
         None,
         doc="More options of the backend's section. Options that Moorage sets are refused.",
-        max_properties=128,
+        max_properties=32,
         rules=(OPTION_SIZES,),
     )
     rules: ClassVar[tuple[Rule, ...]] = (MATCHING_BLOCK,)

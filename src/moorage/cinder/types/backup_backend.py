@@ -47,7 +47,7 @@ class CinderBackupBackendSpec(Model):
     extra_options: dict[str, str] | None = field(
         None,
         doc="More options of the backup service's `[DEFAULT]` section. Options that Moorage sets are refused.",
-        max_properties=128,
+        max_properties=32,
         rules=(OPTION_SIZES,),
     )
     rules: ClassVar[tuple[Rule, ...]] = (MATCHING_BLOCK,)

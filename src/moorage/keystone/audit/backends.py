@@ -12,6 +12,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.importing import domain_config, federation, ldap, oidc
 from moorage.keystone.importing.host_files import DomainFile, HostFiles
+from moorage.keystone.importing.remote_user import without_remote_user
 from moorage.keystone.importing.result import Imported, resource_name
 from moorage.keystone.mapping.schema import fault
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG
@@ -102,7 +103,10 @@ def _provider(snapshot: Snapshot, files: HostFiles, provider: JsonObject, label:
     if mapping is None or fault(mapping["rules"], schema_3=True):
         raise InputError(label, f"its mapping {protocol['mapping_id']} is missing or has an unknown format")
     facts = federation.Provider(_TYPES.get(protocol["id"]), issuers[0] if len(issuers) == 1 else None)
-    federation.convert(label, mapping["rules"], facts, result, version=mapping.get("schema_version") or "")
+    rules = mapping["rules"]
+    if federation.type_of(label, rules, facts) == "oidc":
+        rules = without_remote_user(rules, files.oidc, facts.issuer, provider["id"])
+    federation.convert(label, rules, facts, result, version=mapping.get("schema_version") or "")
     result.spec[result.spec["type"].lower()] |= {"identityProviderName": provider["id"], "protocolID": protocol["id"]}
     oidc.fill_in(result, files.oidc, files.read_file)
     if files.deployed_by and "oidc" in result.spec:

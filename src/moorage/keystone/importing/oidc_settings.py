@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend.settings.federation.claim_names import SINGLE_VALUED
 from moorage.keystone.service.federation.claim_values import DELIMITER_START
 
 from .apache_file import Directive
@@ -77,7 +78,7 @@ _AUTH_TYPES: Final = _BEARER_TYPES | {"openid-connect"}
 _LOGIN_PATH: Final = re.compile(r"/identity_providers/([\w-]+(?:\.[\w-]+)*)/")
 _PROTOCOL_PATH: Final = re.compile(rf"{_LOGIN_PATH.pattern}protocols/([\w-]+)/")
 _OTHER_ACCESS_CONTROL: Final = re.compile(r"(?i)Deny|Allow|SSLRequire|SSLVerifyClient")
-_SINGLE_VALUED: Final = re.compile(r"OIDC-(iss|sub|email|email_verified|preferred_username|(given_|family_)?name)")
+_SINGLE_VALUED: Final = {f"OIDC-{name}" for name in SINGLE_VALUED}
 
 
 class Metadata(NamedTuple):
@@ -124,7 +125,7 @@ class ProviderSettings:
     def _matters(self, name: str, other: ProviderSettings, rules: Sequence[JsonObject]) -> bool:
         match name:
             case "OIDCClaimDelimiter":
-                return not all(_SINGLE_VALUED.fullmatch(item["type"]) for rule in rules for item in rule["remote"])
+                return not all(item["type"] in _SINGLE_VALUED for rule in rules for item in rule["remote"])
             case "OIDCRemoteUserClaim":  # Keystone falls back to REMOTE_USER
                 return not all(any("name" in item.get("user", ()) for item in rule["local"]) for rule in rules)
             case "OIDCCABundlePath":

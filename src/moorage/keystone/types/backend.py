@@ -273,7 +273,7 @@ class Spec(Model):
     extra_options: dict[str, str] | None = field(
         None,
         doc="Further options of the [ldap] section by their bare name. Options that a typed field renders are refused.",
-        max_properties=128,
+        max_properties=32,
         example={"page_size": "1000"},
         rules=(
             Rule(

@@ -7,7 +7,7 @@ from tests.keystone.service import federated, given
 from tests.keystone.service.harness import api_server, keystone_harness
 
 from moorage.apiserver.patch import merge_patch
-from moorage.app.resources.triggers import held_change
+from moorage.app.resources.held import held_change
 from moorage.core.meta import Key
 from moorage.keystone.backend import KIND
 from moorage.keystone.backend.admission import _edit_warnings

@@ -7,6 +7,17 @@ from typing import Final
 
 OIDC: Final = "HTTP_OIDC_"
 MELLON: Final = "HTTP_MELLON_"
+SINGLE_VALUED: Final = (
+    "iss",
+    "sub",
+    "email",
+    "email_verified",
+    "preferred_username",
+    "name",
+    "given_name",
+    "family_name",
+)
+"""The standard claims that never have several values."""
 _ENVIRON: Final = re.compile(r"HTTP_[A-Z0-9_]+|REMOTE_USER")
 _HEADER: Final = re.compile(r"(?i)(OIDC|MELLON)[-_]")
 _SEPARATOR: Final = re.compile(r'[-()<>@,;:\\"/\[\]?={}\x00-\x20\x7f]')

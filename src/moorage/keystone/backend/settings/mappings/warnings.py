@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Final
 
+from moorage.keystone.backend.settings.federation.claim_names import SINGLE_VALUED, bare_name
 from moorage.keystone.backend.settings.federation.native_claims import MELLON, OIDC, remote_id_key
 from moorage.keystone.mapping.engine import NAME_MARKER, name_refusal
 from moorage.keystone.mapping.matching import match_entry
@@ -38,7 +39,7 @@ def rule_warnings(path: str, spec: Spec, rule: MappingRule) -> Iterator[str]:
     yield from _contradictions(path, rule)
     yield from _refused_groups(path, spec, rule)
     for position, local in enumerate(rule.local):
-        yield from (f"{path}.local[{position}].{why}" for why in _local(spec, local))
+        yield from (f"{path}.local[{position}].{why}" for why in _local(spec, rule, local))
 
 
 def _not_forwarded(spec: Spec, remote: MappingRemote) -> Iterator[str]:
@@ -122,12 +123,12 @@ def _refused_groups(path: str, spec: Spec, rule: MappingRule) -> Iterator[str]:
             yield f"{path}.local[{index}].groups: {name_refusal(passed[0] if passed else local.groups or '')}"
 
 
-def _local(spec: Spec, local: MappingLocal) -> Iterator[str]:
+def _local(spec: Spec, rule: MappingRule, local: MappingLocal) -> Iterator[str]:
     user = local.user
     group = local.group
     if user and user.type == "local" and user.domain is None:
         yield "user.domain: a user of type local needs its domain, or Keystone answers 400 at login"
-    if group and group.name and "{" in group.name.replace("{{", ""):
+    if group and group.name and _may_have_several_values(rule, group.name):
         yield "group.name: a claim with several values gives one group of that list's name; use groups with domain"
     yield from _roleless(local)
     yield from _moved_projects(spec, local)
@@ -135,6 +136,15 @@ def _local(spec: Spec, local: MappingLocal) -> Iterator[str]:
         yield "projectsJSON: whoever controls this claim can grant any role on any project, including admin"
     if group and group.name and _is_missing(spec, group.name, group.domain.name if group.domain else None):
         yield f"group.name: {group.name} is not among spec.groups; Keystone silently ignores groups that do not exist"
+
+
+def _may_have_several_values(rule: MappingRule, template: str) -> bool:
+    sources = [remote for remote in rule.remote if not (remote.any_one_of or remote.not_any_of)]
+    text = template.replace("{{", "")
+    for place, remote in enumerate(sources):
+        if bare_name(remote.type).lower() in SINGLE_VALUED:
+            text = text.replace(f"{{{place}}}", "")
+    return "{" in text
 
 
 def _roleless(local: MappingLocal) -> Iterator[str]:
