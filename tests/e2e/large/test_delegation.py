@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 import requests
 from tests.delegation.controller.harness import Cluster
+from tests.real.embedded import embedded
 from tests.real.large.cost import GROWTH_GOAL
 from tests.real.large.delegation import WORKLOAD, large_delegation, member_of
 from tests.real.process import poll
@@ -33,6 +34,12 @@ def clouds(tmp_path_factory):
     ):
         assert (len(tenth.stored()), len(full.stored())) == (1000, 10_000)
         yield tenth, full
+
+
+@pytest.fixture
+def kubeconfig(tmp_path):
+    with embedded(tmp_path) as server:
+        yield server.kubeconfig
 
 
 @pytest.fixture
@@ -166,9 +173,9 @@ def test_offboarding_finds_one_users_grants(run):
         assert [id for id in cloud.ids() if id in result.stdout] == cloud.ids(grantor=user)
 
 
-async def test_the_controller_adopts_and_deletes_a_client_with_all_of_its_grants(clouds, embedded_server):
+async def test_the_controller_adopts_and_deletes_a_client_with_all_of_its_grants(clouds, kubeconfig):
     seconds = []
-    async with Client(load_kubeconfig(embedded_server.kubeconfig)) as kube:
+    async with Client(load_kubeconfig(kubeconfig)) as kube:
         await kube.apply(CRDS, KIND.crd())
         for cloud in clouds:
             cluster = Cluster(kube, SimpleNamespace(public=f"http://{cloud.public_address}", cloud=cloud.cloud))
