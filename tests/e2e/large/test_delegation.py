@@ -187,11 +187,7 @@ async def test_the_controller_adopts_and_deletes_a_client_with_all_of_its_grants
                 await cluster.adopt(cloud.client_ids["aodh"])
                 await cluster.reconcile()
                 assert cluster.status["clientID"] == cloud.client_ids["aodh"]
-
-                # The service disables 100 grants before it responds, which can outlast the request on a busy disk.
-                if await cluster.delete() == "ServiceUnavailable":
-                    await cluster.reconcile()
-                assert cluster.status is None
+                assert await cluster.delete() is None
             seconds.append(time.process_time() - started)
 
     print(f"controller: {seconds[0]:.2f} s; {seconds[1]:.2f} s")
