@@ -73,6 +73,7 @@ def test_credentials_on_direct_roles(fake, audit):
     assert "ec2-secret" not in repr(result)
 
 
+@pytest.mark.filterwarnings("ignore:Support for InfluxDB")
 def test_requests_stop_growing_at_the_limit(fake, monkeypatch):
     monkeypatch.setattr("moorage.keystone.audit.collect.MAX_FEDERATED_USERS", 10)
     runner = CliRunner(env=fake.environment | {"OS_CLOUD": None}, catch_exceptions=False)

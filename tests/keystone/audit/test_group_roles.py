@@ -71,12 +71,12 @@ def test_group_that_is_not_found_prevents_ownership(fake, run, tmp_path):
 
 
 def test_long_list_continues_in_extra_assignments(fake, run, tmp_path):
-    fake.assignments = [assignment(project(f"p{number}")) for number in range(40)]
+    fake.assignments = [assignment(project(f"p{number}")) for number in range(264)]
 
     run("--out", "out")
 
     (group,) = specs(tmp_path / "out")["corp"]["groups"]
-    assert (len(group["roleAssignments"]), len(group["extraRoleAssignments"])) == (32, 8)
+    assert (len(group["roleAssignments"]), len(group["extraRoleAssignments"])) == (256, 8)
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_incomplete_listing_is_not_owned(fake, run, tmp_path, responses):
 @pytest.mark.parametrize(
     "assignments",
     [
-        [assignment(project(f"p{number}")) for number in range(1033)],
+        [assignment(project(f"p{number}")) for number in range(3257)],
         [assignment(project(), name="n" * 129)],
         [assignment(project()), assignment(project("other"), id="namesake")],
     ],

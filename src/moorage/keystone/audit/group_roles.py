@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.yamlwrite import OneLine
 from moorage.keystone.importing.result import Imported
+from moorage.keystone.types.federation import MAX_ROLE_ASSIGNMENTS
 from moorage.openstack.identity.directory import may_hide_groups
 
 from .snapshot import Snapshot
-
-_MAX_PLAIN: Final = 32
-"""The limit of `roleAssignments`. Further entries go into `extraRoleAssignments`."""
 
 
 def declare(snapshot: Snapshot, result: Imported) -> None:
@@ -71,7 +68,7 @@ def _group(name: str, entries: list[JsonObject], domain: str) -> JsonObject:
     plain: list[JsonObject] = []
     extra: list[JsonObject] = []
     for entry in sorted(entries, key=repr):
-        has_room = len(plain) < _MAX_PLAIN
+        has_room = len(plain) < MAX_ROLE_ASSIGNMENTS
         if has_room and entry.keys() == {"role", "project"}:
             plain.append(OneLine(entry))
         elif has_room and entry == {"role": entry["role"], "domainName": domain}:

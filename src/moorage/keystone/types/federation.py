@@ -17,6 +17,7 @@ _CLIENT_ID: Final[Any] = field(doc="ID of a client at the provider.", min_length
 _ATTRIBUTE: Final[Any] = field(doc="Name of an assertion attribute.", pattern=r"^[A-Za-z0-9_]+$", max_length=128)
 _SHARED: Final = " All OIDC backends of a Keystone share it: a change is held back until they agree."
 MAX_GROUPS: Final = 3000
+MAX_ROLE_ASSIGNMENTS: Final = 256
 MAX_VALUES: Final = 10_000
 """Most values in one condition of a mapping rule."""
 DEFAULT_SCOPES: Final = ("openid", "email", "profile")
@@ -539,7 +540,7 @@ class FederationGroup(Model):
     name: str = field(doc="Name of the group.", min_length=1, max_length=128)
     description: str | None = field(None, doc="Description, set at creation. Not allowed for LDAP.", max_length=1024)
     role_assignments: tuple[RoleAssignment, ...] | None = field(
-        None, doc="Roles of the group's members.", max_items=256, list_type="atomic"
+        None, doc="Roles of the group's members.", max_items=MAX_ROLE_ASSIGNMENTS, list_type="atomic"
     )
     extra_role_assignments: tuple[ExtraRoleAssignment, ...] | None = field(
         None,
