@@ -28,9 +28,9 @@ WAYS_ON: Final = {
     "spec.users.userIDs": _SPLIT_GROUP,
     "spec.allowedOIDCClients": "name the group in each client's `allowedUserGroups` instead",
     "spec.allowedUserGroups": "name the client in each group's `allowedOIDCClients` instead",
-    "spec.allowedNamespaces": 'write `["*"]`, and limit who may create these resources with RBAC',
-    "spec.callbackUrls": "use a wildcard, or a client for each application",
-    "spec.logoutCallbackUrls": "use a wildcard, or a client for each application",
+    "spec.allowedNamespaces": "keep the resources of several applications in one namespace",
+    "spec.callbackUrls": "create a client for each application",
+    "spec.logoutCallbackUrls": "create a client for each application",
     "spec.permissions": "split the API",
     "spec.spiffeIDs": "use a pattern",
 }
