@@ -37,6 +37,7 @@ MIXED = (
     "moorage.keystone.backend.reconcile.ldap.external.temporary_domain",
     "moorage.keystone.backend.rollout.ldap_trial",
     "moorage.keystone.service.keys.backup",
+    "moorage.openstack.identity.access",
     "moorage.openstack.identity.requests",
     "moorage.openstack.identity.tokens",
     "moorage.openstack.public_endpoint",

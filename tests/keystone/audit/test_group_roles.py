@@ -81,7 +81,7 @@ def test_long_list_continues_in_extra_assignments(fake, run, tmp_path):
 
 @pytest.mark.parametrize(
     "responses",
-    [[error(403), error(403)], [error(500)], [(200, {"role_assignments": [], "truncated": True})] * 2],
+    [[error(403), error(403)], [None, error(500)], [(200, {"role_assignments": [], "truncated": True})] * 2],
     ids=["refused", "no names", "truncated"],
 )
 def test_incomplete_listing_is_not_owned(fake, run, tmp_path, responses):
