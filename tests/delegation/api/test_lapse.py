@@ -12,6 +12,7 @@ from tests.delegation.federated import TTL_MINUTES, FederatedUser, trust_works
 from tests.delegation.harness import without_grace
 from tests.delegation.workloads import harness as workloads
 
+from moorage.batch import Batch
 from moorage.delegation.admin import stacks
 from moorage.delegation.grants.lifecycle import recheck
 from moorage.delegation.grants.repository import IN_GRACE, record_key
@@ -189,7 +190,9 @@ def test_stacks_of_such_owners_are_listed(cloud, user, alice):
         return cloud.call("GET", f"/{'/'.join(path)}?{urlencode(query or {})}")
 
     def listed(*trusts):
-        rows = stacks.report(SimpleNamespace(read_heat=read_heat, read_keystone=read_keystone), trusts, ())
+        rows = stacks.report(
+            SimpleNamespace(read_heat=read_heat, read_keystone=read_keystone), trusts, (), Batch(expected=())
+        )
         return [(row["owner"], row["membership_lapses"]) for row in rows]
 
     trust = {"project_id": user.project_id, "trustor": user.name, "trustor_user_id": user.id, "roles": []}
