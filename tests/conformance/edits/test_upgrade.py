@@ -50,13 +50,19 @@ def released_crd(name):
     return yaml.safe_load(subprocess.check_output(command, cwd=Path(__file__).parent))
 
 
+def without_new_fields(kind, manifest):
+    known = copied(manifest)
+    Structural.compile(spec_schema(released_crd(kind.resource.group_resource))).prune(known["spec"])
+    return known
+
+
 @cache
 def changed_fields():
     """Return a sample and a path for each field that has become atomic, apart from those in the items of lists."""
     found = []
     for kind in KINDS:
         before = dict(declared(spec_schema(released_crd(kind.resource.group_resource))))
-        manifests = samples(kind)
+        manifests = [without_new_fields(kind, manifest) for manifest in samples(kind)]
         for path, schema in declared(spec_schema(kind.crd())):
             if path in before and is_atomic(schema) and not is_atomic(before[path]):
                 found.append((next(item for item in manifests if path in filled(item["spec"])), path))

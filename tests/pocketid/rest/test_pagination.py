@@ -86,11 +86,11 @@ async def test_memberships_do_not_count_towards_the_limit_of_the_user_list(
     fake.store.groups = {group.id: group for group in groups}
     monkeypatch.setattr(rest_rows, "MAX_LIST_SIZE", 10 << 10)
 
-    assert user.id in {item.id for item in await pocketid.list_users()}
+    assert user.id in {item.id for item in await pocketid.list_users(with_groups=False)}
 
     monkeypatch.setattr(rest_rows, "MAX_DISCARDED_SIZE", 10 << 10)
     with pytest.raises(ListTooLarge):
-        await pocketid.list_users()
+        await pocketid.list_users(with_groups=False)
 
 
 async def test_export_does_not_read_the_members_of_directory_groups(fake: Fake, pocketid: PocketID) -> None:

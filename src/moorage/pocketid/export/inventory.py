@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Final, TypeVar
 
 from moorage.core.meta import JsonObject, Key
@@ -48,7 +49,7 @@ class Inventory:
 
 async def list_inventory(remote: PocketID) -> Inventory:
     """Read only the four list endpoints."""
-    users = await _with_retries(remote.list_users)
+    users = await _with_retries(partial(remote.list_users, with_groups=False))
     return Inventory(
         clients=await _with_retries(remote.list_oidc_clients),
         groups=await _with_retries(remote.list_user_groups),

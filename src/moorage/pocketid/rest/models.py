@@ -159,6 +159,7 @@ class User:
     disabled: Flag
     locale: OptionalText
     claims: Annotated[Items[Claim], Field(alias="customClaims")]
+    groups: Annotated[Items[GroupName], Field(alias="userGroups")]
     ldap_id: Text
     raw: SkipValidation[JsonObject] = field(repr=False)
 

@@ -28,9 +28,13 @@ _LOGIN: Final = timedelta(minutes=1)
 
 
 class Users(Configuration):
-    async def list_users(self, search: str = "") -> tuple[User, ...]:
-        """List users, including `STATIC_KEY_OWNER`. `search` is not an exact match."""
-        users = await list_all(self, Paged("list_users", _USERS, ("username",), search, discard="userGroups"), user_of)
+    async def list_users(self, search: str = "", *, with_groups: bool = True) -> tuple[User, ...]:
+        """List users, including `STATIC_KEY_OWNER`. `search` is not an exact match.
+
+        The memberships are most of a large list. Without `with_groups`, every user's `groups` is empty.
+        """
+        listing = Paged("list_users", _USERS, ("username",), search, discard="" if with_groups else "userGroups")
+        users = await list_all(self, listing, user_of)
         return tuple([await self._without_former_ldap_id(user) for user in users])
 
     async def find_user_named(self, username: str) -> User | None:

@@ -90,7 +90,7 @@ async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> Us
         case DeleteKey(user, id):
             return await _delete_key(state, client, user, id)
         case Delete(id):
-            remover = Remover(client.delete_user, client.get_user, client.list_users)
+            remover = Remover(client.delete_user, client.get_user, partial(client.list_users, with_groups=False))
             return await delete_object(ctx, EXTERNAL_KIND, state, id, remover)
 
     raise AssertionError(f"no such plan: {plan!r}")
@@ -124,7 +124,9 @@ async def _find_existing(state: UserState, client: PocketID, plan: Create) -> Us
     if named is not None or state.values is None or state.values.email is None:
         return named
     email = state.values.email.casefold()
-    return next((user for user in await client.list_users() if (user.email or "").casefold() == email), None)
+    return next(
+        (user for user in await client.list_users(with_groups=False) if (user.email or "").casefold() == email), None
+    )
 
 
 async def _create_key(state: UserState, client: PocketID, plan: CreateKey) -> UserState:

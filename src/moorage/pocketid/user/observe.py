@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, annotations_of, controlled_by, is_terminating, key_of
@@ -113,7 +114,13 @@ async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
 
 
 def _search(ctx: ReconcileContext, client: PocketID, matches: Callable[[User], bool]) -> Search[User]:
-    return Search(server_cache(ctx, client.url).users, client.reader, client.list_users, client.get_user, matches)
+    return Search(
+        server_cache(ctx, client.url).users,
+        client.reader,
+        partial(client.list_users, with_groups=False),
+        client.get_user,
+        matches,
+    )
 
 
 async def _observe_server(ctx: ReconcileContext, state: UserState, client: PocketID) -> UserState:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, text_at
@@ -119,7 +120,7 @@ async def _with_members(ctx: ReconcileContext, state: GroupState, client: Pocket
     missing: list[str] = []
     try:
         listing = server_cache(ctx, client.url).users
-        users = await listing.get(client.reader, client.list_users, ctx.now(), state.resync)
+        users = await listing.get(client.reader, partial(client.list_users, with_groups=False), ctx.now(), state.resync)
         for name in declared.usernames or ():
             user = next(iter(listing.named(name.casefold())), None) or await _named(ctx, client, name)
             if user is None:
