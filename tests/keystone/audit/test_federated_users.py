@@ -76,7 +76,7 @@ def test_credentials_on_direct_roles(fake, audit):
 @pytest.mark.filterwarnings("ignore:Support for InfluxDB")
 def test_requests_stop_growing_at_the_limit(fake, monkeypatch):
     monkeypatch.setattr("moorage.keystone.audit.collect.MAX_FEDERATED_USERS", 10)
-    runner = CliRunner(env=fake.environment | {"OS_CLOUD": None}, catch_exceptions=False)
+    runner = CliRunner(env=fake.environment | {"OS_CLOUD": None})  # an incomplete audit raises after its report
 
     results = []
     for batch in "ab":
