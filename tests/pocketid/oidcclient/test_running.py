@@ -295,7 +295,7 @@ async def test_instance_label_removed_and_restored_keeps_the_client(env: Harness
 async def test_client_on_the_third_page_is_adopted_by_name(env: Harness) -> None:
     for number in range(250):
         id = f"id-{number:03}"
-        env.fake.store.clients[id] = Client(id, {**SETTINGS, "name": f"other {number:03}"})
+        env.fake.store.clients[id] = Client(id, {**SETTINGS, "name": f"other {number:03}"}, created=number)
     env.fake.store.clients["id-237"].settings["name"] = "Wiki"
     await env.create(name="Wiki")
     await env.reconcile_once()
