@@ -86,7 +86,7 @@ spec:
             {{- $overridden := list }}
             {{- range .Values.env }}{{ $overridden = append $overridden .name }}{{ end }}
             {{- range $key, $value := .Values.operator }}
-            {{- if not (has (get $variables $key) $overridden) }}
+            {{- if and (hasKey $variables $key) (not (has (get $variables $key) $overridden)) }}
             - name: {{ get $variables $key }}
               value: {{ $value | toString | quote }}
             {{- end }}
