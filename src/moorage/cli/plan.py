@@ -9,6 +9,7 @@ import click
 
 from moorage.app.connection.cluster import Target, with_client
 from moorage.cli import completers
+from moorage.cli.loading import long_imports
 from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import (
     Output,
@@ -74,16 +75,15 @@ def command(
 
     Example:  moorage plan cloud --os-cloud production
     """
-    import asyncio
+    with long_imports():
+        import asyncio
 
-    from moorage.app.plan.resources import load, refuse_other_systems
-    from moorage.app.plan.simulation import simulate
-    from moorage.app.plan.stand_ins import with_stand_ins
-    from moorage.app.state.cloud import Cloud
-    from moorage.app.state.declare import Request
-    from moorage.app.state.session import Session
-    from moorage.openstack.clouds import open_cloud
-    from moorage.runtime import logs
+        from moorage.app.plan.resources import load, refuse_other_systems
+        from moorage.app.plan.simulation import simulate
+        from moorage.app.plan.stand_ins import with_stand_ins
+        from moorage.app.state.cloud import Cloud
+        from moorage.openstack.clouds import open_cloud
+        from moorage.runtime import logs
 
     check_state_options("out", "prune")
     logs.configure_for_command()
@@ -111,6 +111,9 @@ def command(
             return await simulate(complete(resources), cloud, allowed)
 
         if state:
+            from moorage.app.state.declare import Request
+            from moorage.app.state.session import Session
+
             request = Request(manifests, namespace or "default", delete, prune, skipped)
             report = asyncio.run(Session(state, out, cloud, request, allowed).plan(complete))
         elif kubeconfig or context:

@@ -27,6 +27,7 @@ from moorage.files import MEDIUM_FILE, check_size, read_failure
 
 from . import clouds_file
 from .cloud_errors import translate
+from .session_proxies import remember_proxies
 from .session_tls import use_tls_policy
 
 _GENERAL_SETTINGS: Final = (
@@ -133,7 +134,7 @@ def _load(name: str | None, timeout: int) -> CloudRegion:
         general: JsonObject = {key: value for key in _GENERAL_SETTINGS if (value := _variable(key))}
         region = config.get_one(name, **general)
         _check_connection(region, _origin(files, name))
-        use_tls_policy(region.get_session())
+        remember_proxies(use_tls_policy(region.get_session()))
     except (TypeError, ValueError, LookupError, AttributeError, RecursionError) as error:
         raise _unusable(error, _origin(files, name)) from None
     return region

@@ -16,7 +16,8 @@ from oslo_config import cfg
 from tests.keystone.service import given
 
 from moorage.keystone.service.catalogue import misspelt_options, unknown_options
-from moorage.keystone.service.conf import ConfigInputs, FederationConfig, config_files, overridden, owned, sections
+from moorage.keystone.service.conf import ConfigInputs, config_files, overridden, owned, sections
+from moorage.keystone.service.federation.options import FederationConfig
 from moorage.openstack.oslo import ConfigFault
 
 _line = st.text(st.characters(min_codepoint=32, max_codepoint=0x2FF, exclude_categories=("Cc", "Cs")), max_size=40)

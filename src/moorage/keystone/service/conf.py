@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
@@ -34,6 +33,7 @@ from moorage.render.ini import UnsafeValue, read_ini, render_ini
 from .cache import cache_files
 from .catalogue import option_types
 from .edits import identity_edits
+from .federation.options import CALLBACK_FILE, CALLBACK_PAGE, FederationConfig, trusted_dashboard
 
 CONFIG_DIR: Final = PROFILE.config_dir
 FERNET_KEYS: Final = "/etc/keystone/fernet-keys"
@@ -43,19 +43,11 @@ KEY_LOGGER: Final = "keystone.common.fernet_utils"
 _DEFAULT_LEVELS: Final = {"amqp": "WARNING", "dogpile": "INFO", "oslo.messaging": "INFO", "routes": "INFO"}
 """Keystone's defaults beyond the shared ones. Setting any level replaces the whole list."""
 PASTE_FILE: Final = "api-paste.ini"
-CALLBACK_FILE: Final = "sso_callback_template.html"
 AUTHORIZATION_TTL: Final = 720
 """Minutes for which mapped groups outlast a login.
 
 With Keystone's default of 0, application credentials get no roles.
 """
-
-
-@dataclass(frozen=True, slots=True)
-class FederationConfig:
-    """The WSGI key of the asserted remote ID, by keystone.conf section."""
-
-    remote_ids: Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -266,27 +258,6 @@ _EC2_METHOD_SINCE: Final = 30
 """This release refuses EC2 and S3 credentials without the method `ec2credential`. Earlier ones do not have it."""
 _STOCK_METHODS: Final = frozenset({"saml2", "x509"})
 """Built-in federation methods that are enabled only on demand."""
-CALLBACK_PAGE: Final = """\
-<!DOCTYPE html>
-<html lang="en">
-<head><meta charset="utf-8"><title>Signing in</title></head>
-<body>
-<form id="sso" action="$host" method="post">
-<input type="hidden" name="token" value="$token">
-<noscript><button type="submit">Go on</button></noscript>
-</form>
-<script>document.getElementById("sso").submit()</script>
-</body>
-</html>
-"""
-"""The page that posts the token to the dashboard after login. Keystone fills in the host and token."""
-
-
-def trusted_dashboard(url: str) -> str:
-    """Lowercase only the scheme and host, as Keystone does before comparing URLs."""
-    scheme, mark, rest = url.partition("://")
-    host = re.split(r"[/?#]", rest, maxsplit=1)[0]
-    return f"{scheme.lower()}{mark}{host.lower()}{rest[len(host) :]}"
 
 
 _DOMAIN_OPTIONS: Final = {"domain_specific_drivers_enabled": "true", "domain_config_dir": DOMAINS}
