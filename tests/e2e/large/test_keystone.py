@@ -92,9 +92,10 @@ def test_init_writes_a_manifest_with_which_users_log_in(site, large):
     server = f"--url {large.directory.url} --bind-user {CORP_READER} --password-file password --allow-cleartext"
     site.moorage(f"init ldap {server} --name found --group team-7 --project project-9 --out found")
 
-    ldap = spec_in(site.folder / "found/ldap-found.yaml")["ldap"]
+    written = spec_in(site.folder / "found/ldap-found.yaml")
     backend = site.directory_backend("found", [group("team-7", "member", "project-9")])
-    backend["spec"]["ldap"] = ldap | {"bindCredentialsSecretRef": {"name": "bind"}}
+    backend["spec"]["ldap"] = written["ldap"] | {"bindCredentialsSecretRef": {"name": "bind"}}
+    backend["spec"]["extraOptions"] = written.get("extraOptions")
     site.declare(backend)
     site.moorage(f"apply {STATE} --yes")
 
