@@ -130,7 +130,7 @@ def test_trusts_are_all_reported(run):
         (f"{MOORAGE} client update heat --max-grants-per-project 77", "77"),
         (f"{MOORAGE} configure heat", "delegation"),
         (f"{MOORAGE} key ensure", ""),
-        (f"{MOORAGE} key list", "active"),
+        (f"{MOORAGE} key list", "ES256"),
         (f"{MOORAGE} master-key add", ""),
         (f"{MOORAGE} master-key rotate", ""),
         (f"{MOORAGE} master-key status", ""),

@@ -130,23 +130,28 @@ def test_provider_is_adopted_and_a_narrowed_rule_names_who_keeps_a_role(site, la
     last = len(truth.rules) - 1
     members = [name for name in truth.federated_users if truth.unit_of(name) == last]
 
+    def roles_of_newcomer(number):
+        login = large.federated_login(f"f{number * 10_000 * len(truth.units) + last}")
+        return large.roles_on(truth.units[last], login)
+
     backend = site.provider_backend()
     site.declare(backend)
-    if truth.scale == 1:  # with the conditions that Moorage adds, 300 rules exceed Keystone's column
+    site.moorage(f"apply {STATE} --yes --out files")
+    assert "member" in roles_of_newcomer(1)
+
+    del backend["spec"]["mappings"][last]
+    site.declare(backend)
+    plan = json.loads(site.moorage(f"plan {STATE} -o json", status=PLAN_HAS_CHANGES).stdout)
+    assert {item["user"]["name"] for item in plan["remainingRoles"]} > set(members)
+
+    if truth.scale == 1:  # with the conditions that Moorage adds to an edit, 299 rules exceed Keystone's column
         refused = site.moorage(f"apply {STATE} --yes --out files", status=1)
         assert WIDER_COLUMN in refused.stdout + refused.stderr
         assert large.federated_login(members[0]).status == 201
         widen_column(large)
 
     site.moorage(f"apply {STATE} --yes --out files")
-    assert "member" in large.roles_on(
-        truth.units[last], large.federated_login("f" + str(10_000 * len(truth.units) + last))
-    )
-
-    del backend["spec"]["mappings"][last]
-    site.declare(backend)
-    plan = json.loads(site.moorage(f"plan {STATE} -o json", status=PLAN_HAS_CHANGES).stdout)
-    assert {item["user"]["name"] for item in plan["remainingRoles"]} > set(members)
+    assert roles_of_newcomer(2) == set()
 
     site.moorage(f"delete {STATE} --yes --out files")
     assert large.federated_login(members[0]).status == 201
