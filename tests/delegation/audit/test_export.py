@@ -57,6 +57,14 @@ def test_a_table_has_one_header_and_the_last_matches(log, limit, form):
     assert [row.split()[-1] for row in rows] == [target_id(number) for number in range(3, 300, 10)][-limit:]
 
 
+@pytest.mark.parametrize("form", ["--names", "-o json"])
+def test_a_shortened_result_says_so(log, form):
+    log.write(120)
+
+    assert "100 of 120" in log.run(form).stderr
+    assert log.run(f"{form} --limit 120").stderr == log.run(f"{form} --limit 0").stderr == ""
+
+
 @pytest.mark.parametrize("damage", ["altered", "removed"])
 def test_an_export_that_breaks_off_does_not_look_complete(log, damage):
     [path] = log.write(40)

@@ -153,6 +153,10 @@ def test_provider_is_adopted_and_a_narrowed_rule_names_who_keeps_a_role(site, la
     site.moorage(f"apply {STATE} --yes --out files")
     assert roles_of_newcomer(2) == set()
 
+    site.declare(site.provider_backend())
+    site.moorage(f"apply {STATE} --yes --out files")
+    assert "member" in roles_of_newcomer(2)
+
     site.moorage(f"delete {STATE} --yes --out files")
     assert large.federated_login(members[0]).status == 201
 
@@ -204,7 +208,9 @@ async def test_operator_revokes_a_role_that_was_granted_by_hand(operator, site, 
     backend = site.provider_backend()
     await operator.add_oidc(PROVIDER, backend["metadata"]["annotations"], **backend["spec"], roleOwnership="All")
     await operator.converge()
-    assert await operator.reason("Ready", PROVIDER) == "AllReady"
+    assert await operator.reason("Ready", PROVIDER) == "AllReady", (await operator.get(PROVIDER))["status"][
+        "conditions"
+    ]
 
     grant_by_hand(large, "project-60", id_of("department-2"), "member")
     assert "member" in large.roles_on("project-60", large.federated_login("f2"))

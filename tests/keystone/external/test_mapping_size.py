@@ -6,6 +6,8 @@ from tests.cli.runner import run_moorage
 from tests.keystone.external.harness import stub_harness
 from tests.keystone.plan import clouds
 
+from moorage.keystone.backend.settings.mappings.stored_size import size_problem
+
 
 def rules(count):
     return [
@@ -25,6 +27,11 @@ def test_lint_warns(tmp_path, count, is_too_long):
 
     done = run_moorage(("lint", "backend.yaml"), tmp_path)
     assert (done.returncode, "MEDIUMTEXT" in done.stdout + done.stderr) == (0, is_too_long)
+
+
+@pytest.mark.parametrize(("count", "is_too_long"), [(250, False), (1000, True)])
+def test_rules_beyond_one_request_also_name_that_option(count, is_too_long):
+    assert ("max_request_body_size" in size_problem(rules(count))) is is_too_long
 
 
 async def test_failed_write_names_the_column(tmp_path):

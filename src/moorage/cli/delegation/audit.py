@@ -123,6 +123,8 @@ def audit(
     else:
         _print_table(find, bool(filters), names, os_cloud)
 
+    if 0 < limit < search.matches:
+        click.echo(f"These are the last {limit} of {search.matches} events. Add --limit 0 to see all.", err=True)
     if missing := search.missing_segments():
         print_warning(f"files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl")
 

@@ -37,7 +37,11 @@ class _LastPositions(Coverage):
 
 
 class Search:
-    """Reads and verifies the files of a period. Its iterators raise RefusedError at an altered or missing event."""
+    """Reads and verifies the files of a period. Its iterators raise RefusedError at an altered or missing event.
+
+    Attributes:
+        matches: how many events the latest search has matched so far, including those beyond its limit.
+    """
 
     def __init__(self, directories: Sequence[Path], key: Keys, period: Period, track: Track = iter) -> None:
         self._directories = directories
@@ -45,6 +49,7 @@ class Search:
         self._period = period
         self._track = track
         self._coverage = _LastPositions()
+        self.matches = 0
 
     def logged(self, ids: set[str]) -> set[str]:
         """Return those of the IDs that appear in any event."""
@@ -76,7 +81,11 @@ class Search:
         return [name for name in self._coverage.unexplained_segments() if not self._period.excludes_file(Path(name))]
 
     def _matches(self, required: set[str], track: Track) -> Iterator[JsonObject]:
-        return (event for event in track(self._read()) if not required or required <= involved_ids(event))
+        self.matches = 0
+        for event in track(self._read()):
+            if not required or required <= involved_ids(event):
+                self.matches += 1
+                yield event
 
     def _read(self) -> Iterator[JsonObject]:
         self._coverage = _LastPositions()

@@ -28,7 +28,11 @@ def check_record_size(spec: Spec) -> Iterator[FieldError]:
 
     if size > _MAX_STORED_SIZE:
         why = f"needs about {size} bytes with its record in the status, and at most {_MAX_STORED_SIZE} fit"
-        yield forbidden("spec.groups", f"{why}: declare fewer role assignments, such as those of implied roles")
+        fix = (
+            "declare fewer role assignments. Leave out implied roles, or assign some roles with"
+            " `openstack role add` and set roleOwnership to Assigned"
+        )
+        yield forbidden("spec.groups", f"{why}: {fix}")
 
 
 def check_directory_groups(spec: Spec) -> Iterator[FieldError]:
