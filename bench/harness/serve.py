@@ -20,7 +20,7 @@ from typing import Any
 import uvloop
 
 from bench.harness.subprocesses import write_json
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.apiserver.storage import store
 
 

@@ -23,7 +23,7 @@ from bench.harness.servers import ApiServer, create_namespace, embedded_server
 from bench.harness.table import Row, Spread, format_number, spread
 from bench.harness.target import Target
 from bench.keystone.converge import backend
-from moorage.keystone import ADMISSIONS
+from moorage.keystone import SYSTEM
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
@@ -87,7 +87,7 @@ def _row(plan: Plan, target: Target, pid: int, mode: str) -> Row:
 
 
 def _load_spec(target: Target, mode: str, seconds: float) -> dict[str, Any]:
-    admission = next(item for item in ADMISSIONS if item.kind is BACKEND)
+    admission = next(item for item in SYSTEM.admissions if item.kind is BACKEND)
     rt = BACKEND.resource
     obj = backend(OURS, "@@@@@@@@")
     if mode == "validate":

@@ -26,7 +26,7 @@ from bench.harness.plan import Plan
 from bench.harness.servers import embedded_server
 from bench.harness.table import Row
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 from moorage.keystone.backend.render import Projected, RenderInputs, project
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -77,7 +77,7 @@ def backend(side: str, number: str) -> JsonObject:
 
 async def _prepare(setup: Setup, side: str, address: str, comparison: Comparison, bind: dict[str, bytes]) -> None:
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        await kopf_comparison.install_crds(client, *KINDS)
+        await kopf_comparison.install_crds(client, *SYSTEM.kinds)
         await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": side}})
         await _create_keystone(client, side, address)
         await _create_secret(client, side, "bind", bind)

@@ -12,7 +12,7 @@ from bench.harness.plan import Plan
 from bench.harness.table import Row, Spread, spread
 from moorage.core.meta import Key
 from moorage.core.outcome import Done
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.reconciler import Reconciler
 

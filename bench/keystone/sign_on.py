@@ -18,7 +18,7 @@ from bench.harness.plan import Plan
 from bench.harness.servers import ApiServer, embedded_server
 from bench.keystone import converge
 from moorage.core.meta import JsonObject
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -62,7 +62,7 @@ async def _attach(api: ApiServer, cloud: _Cloud) -> None:
     spec = {"authURL": cloud.url, "adminCredential": {"passwordSecretRef": {"name": "cloud"}}}
 
     async with Client(load_kubeconfig(str(api.kubeconfig))) as client:
-        await kopf_comparison.install_crds(client, *KINDS)
+        await kopf_comparison.install_crds(client, *SYSTEM.kinds)
         await client.create(NAMESPACES, {"metadata": {"name": NAMESPACE}})
         await client.create(SECRETS, {"metadata": metadata, "stringData": data})
         await client.create(EXTERNAL.resource, {"metadata": metadata, "spec": spec})

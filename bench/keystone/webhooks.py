@@ -17,7 +17,7 @@ from typing import Any
 import uvloop
 
 from bench.harness.subprocesses import write_json
-from moorage.keystone import ADMISSIONS
+from moorage.keystone import SYSTEM
 from moorage.keystone.types.backend import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -31,7 +31,7 @@ async def _run(spec: dict[str, Any]) -> None:
     loop.add_signal_handler(signal.SIGTERM, stop.set)
     async with Client(load_kubeconfig(spec["kubeconfig"])) as client:
         webhooks = WebhookServing(spec["bind"], Files(Path(spec["certificates"])))
-        operator = Operator((), client, Options(admissions=ADMISSIONS, webhooks=webhooks))
+        operator = Operator((), client, Options(admissions=SYSTEM.admissions, webhooks=webhooks))
         running = asyncio.create_task(operator.run(stop))
         await operator.working.wait()
         while operator._webhooks_ready() or len(operator.cache.list(KIND.resource)) < spec["siblings"]:  # noqa: ASYNC110

@@ -32,7 +32,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import SECRETS
-from moorage.pocketid import KINDS
+from moorage.pocketid import SYSTEM
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
@@ -70,7 +70,7 @@ def prepared_setup(api: ApiServer, folder: Path, count: int, side: str) -> Itera
 async def _prepare(setup: Setup, side: str) -> None:
     url = setup.environment["BENCH_POCKETID"]
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        await kopf_comparison.install_crds(client, *KINDS)
+        await kopf_comparison.install_crds(client, *SYSTEM.kinds)
         key = {"name": "key", "namespace": side}
         await client.create(SECRETS, {"metadata": key, "data": {"token": base64.b64encode(API_KEY.encode()).decode()}})
         spec = {"external": {"url": url, "apiKeySecretRef": {"name": "key", "key": "token"}}}

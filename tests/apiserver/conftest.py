@@ -15,7 +15,7 @@ import aiohttp
 import pytest
 from tests.waiting import until
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.apiserver.storage.store import Store
 
 MERGE = "application/merge-patch+json"

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, Client, config_map
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.core.errors import ExternalError
 
 CONFIGURATIONS = "/apis/admissionregistration.k8s.io/v1"

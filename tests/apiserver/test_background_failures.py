@@ -9,9 +9,10 @@ from cryptography import x509
 from structlog.testing import capture_logs
 from tests.apiserver.conftest import CONFIG_MAPS, Client, config_map
 
-from moorage.apiserver import Server, tls
+from moorage.apiserver import tls
 from moorage.apiserver.controllers.gc import Collector
 from moorage.apiserver.controllers.namespaces import Namespaces
+from moorage.apiserver.server import Server
 from moorage.apiserver.storage import store
 
 server_module = import_module("moorage.apiserver.server")

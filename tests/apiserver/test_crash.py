@@ -13,14 +13,14 @@ import aiohttp
 import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, Client, config_map, limit_pages
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 
 pytestmark = pytest.mark.slow
 
 SERVE = """
 import asyncio, sys
 from pathlib import Path
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 
 async def main():
     server = Server(Path(sys.argv[1]))

@@ -15,7 +15,7 @@ from unittest.mock import Mock
 import pytest
 from tests.waiting import until
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.app.machine.local_connection import local_connection
 from moorage.core.errors import StorageError
 from moorage.core.meta import Key

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, Client, config_map, limit_pages
 
-from moorage.apiserver import Server
 from moorage.apiserver import server as serving
+from moorage.apiserver.server import Server
 from moorage.apiserver.storage import store
 from moorage.apiserver.storage.reserve import Reserve
 from moorage.apiserver.storage.watch_cache import WatchCache

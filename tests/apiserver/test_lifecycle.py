@@ -9,8 +9,8 @@ from typing import Any
 
 from tests.apiserver.conftest import CONFIG_MAPS, CRDS, MERGE, NAMESPACED, Client, config_map, crd
 
-from moorage.apiserver import Server
 from moorage.apiserver.controllers.ttl import Expiry
+from moorage.apiserver.server import Server
 
 THINGS = "/apis/example.test/v1/namespaces/default/things"
 

@@ -13,11 +13,11 @@ import aiohttp
 import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, NAMESPACED, Client, config_map
 
-from moorage.apiserver import Server
 from moorage.apiserver.auth.authentication import impersonated
 from moorage.apiserver.auth.authorization import refusal
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.request import Target, User
+from moorage.apiserver.server import Server
 
 REVIEWS = "/apis/authentication.k8s.io/v1"
 

@@ -21,7 +21,7 @@ from moorage.app.wait.watch import objects
 from moorage.cli import build
 from moorage.core.meta import JsonObject, Key, key_of, owner_reference, ref_of
 from moorage.core.reconcile_request import acknowledgement, is_unacknowledged
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -29,7 +29,7 @@ from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.tasks import background
 
 BACKEND = Key("openstack", "planetexpress")
-BACKENDS = KINDS[1].resource
+BACKENDS = SYSTEM.kinds[1].resource
 SECRET = "good-news-everyone"
 
 
@@ -48,9 +48,9 @@ def declare(server: Embedded, conditions: list[JsonObject]) -> None:
 
     async def work() -> None:
         async with Client(load_kubeconfig(server.kubeconfig)) as client:
-            for kind in KINDS:
+            for kind in SYSTEM.kinds:
                 await client.apply(resources.CRDS, kind.crd())
-            ours = {kind.kind: kind.resource for kind in KINDS}
+            ours = {kind.kind: kind.resource for kind in SYSTEM.kinds}
             known = {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS, **ours}
             for item in manifest_files.read([str(EXAMPLE)]):
                 await client.apply(known[item.kind], item.object)

@@ -11,7 +11,7 @@ from tests.cli.harness import condition
 
 from moorage.core.meta import Key
 from moorage.core.reconcile_request import acknowledgement
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -19,7 +19,7 @@ from moorage.openstack.database import volume_claim
 
 pytestmark = pytest.mark.slow
 
-BACKENDS = KINDS[1].resource
+BACKENDS = SYSTEM.kinds[1].resource
 
 
 class ExampleNamespace:
@@ -50,7 +50,7 @@ class ExampleNamespace:
 @pytest.fixture
 def example(moorage, served, request):
     example = ExampleNamespace(moorage, served, request.node.name.replace("_", "-")[:60].strip("-"))
-    for kind in KINDS:
+    for kind in SYSTEM.kinds:
         example.call(lambda client, kind=kind: client.apply(resources.CRDS, kind.crd()))
     return example
 
@@ -158,8 +158,8 @@ def add_volume(example, *, owned):
     """Create the volume of the example's Keystone, as the operator would."""
 
     async def create(client):
-        keystone = await client.get(KINDS[0].resource, Key(example.namespace, "keystone"))
-        claim = volume_claim(KINDS[0].parse(keystone).instance)
+        keystone = await client.get(SYSTEM.kinds[0].resource, Key(example.namespace, "keystone"))
+        claim = volume_claim(SYSTEM.kinds[0].parse(keystone).instance)
         if not owned:
             del claim["metadata"]["ownerReferences"]
         await client.create(resources.PVCS, claim)

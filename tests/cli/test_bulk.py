@@ -15,16 +15,16 @@ from moorage.core.meta import Key, annotations_of
 from moorage.core.pause import PAUSE
 from moorage.kube.errors import Forbidden
 from moorage.kube.resources import CONFIG_MAPS, CRDS
-from moorage.pocketid import KINDS
+from moorage.pocketid import SYSTEM
 from moorage.runtime.manifests import files
 
-GROUPS = next(kind for kind in KINDS if kind.kind == "PocketIDUserGroup").resource
+GROUPS = next(kind for kind in SYSTEM.kinds if kind.kind == "PocketIDUserGroup").resource
 
 
 @pytest.fixture(scope="module")
 def server(served):
     declare(served, [])
-    for kind in KINDS:
+    for kind in SYSTEM.kinds:
         call(served, lambda client, kind=kind: client.apply(CRDS, kind.crd()))
     return served
 

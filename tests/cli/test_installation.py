@@ -17,7 +17,7 @@ from moorage.app.diagnostics.operator_version import running_operator
 from moorage.app.machine.run import install
 from moorage.core.errors import ExternalError
 from moorage.core.meta import Key
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 from moorage.kube.resources import CRDS, LEASES, NAMESPACES, PVCS
 from moorage.runtime.lease import Election
 from moorage.runtime.pruning import KEPT_NAMESPACE, SYNC_OPTIONS
@@ -46,7 +46,7 @@ def test_running_and_stopped_machine(moorage, tmp_path):
 def test_broken_installation(moorage, served):
     assert "none are installed" in failures(moorage, served.kubeconfig)["CRDs"]
 
-    outdated = json.loads(json.dumps(KINDS[1].crd()))
+    outdated = json.loads(json.dumps(SYSTEM.kinds[1].crd()))
     outdated["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["description"] = "older"
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))

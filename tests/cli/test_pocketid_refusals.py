@@ -16,11 +16,11 @@ from moorage.core.meta import JsonObject
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.pocketid import KINDS
+from moorage.pocketid import SYSTEM
 
 pytestmark = pytest.mark.slow
 
-INSTANCE = KINDS[0].resource
+INSTANCE = SYSTEM.kinds[0].resource
 
 
 @pytest.fixture(scope="module")
@@ -101,10 +101,10 @@ def test_missing_or_ambiguous_instance_is_explained(moorage: Run, served: Embedd
 
     async def install() -> None:
         async with Client(load_kubeconfig(served.kubeconfig)) as client:
-            for kind in KINDS:
+            for kind in SYSTEM.kinds:
                 await client.apply(resources.CRDS, kind.crd())
             async with asyncio.timeout(30):
-                for kind in KINDS:
+                for kind in SYSTEM.kinds:
                     while not await _serves(client, kind.resource.plural):  # noqa: ASYNC110
                         await asyncio.sleep(0.02)
 

@@ -11,7 +11,7 @@ import yaml
 from tests.cli.conftest import EXAMPLE
 from tests.real.ports import free_port
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.core.meta import Key
 from moorage.keystone.types.backend import KIND
 from moorage.kube.client import Client

@@ -1,14 +1,14 @@
-"""List the interface of this checkout, one name per line. To record a release, redirect this module's output."""
+"""List the interface of this checkout, one name per line. To record a release, write it to `interface.txt`."""
 
 import importlib
 import json
+import re
 import tomllib
 from pathlib import Path
 
 import click
 import yaml
 from prometheus_client import generate_latest
-from tests.compatibility.releases import RELEASES
 
 from moorage.app.systems import CONTROLLERS  # noqa: F401  registers their metrics
 from moorage.cinder.audit import findings as cinder_findings
@@ -22,8 +22,9 @@ from moorage.runtime.metrics import Metrics
 ROOT = Path(__file__).parents[2]
 
 
-def recorded(name, release):
-    return Path(__file__).with_name(f"{name}-{release}.txt").read_text().splitlines()
+def recorded():
+    """The interface of the last release."""
+    return Path(__file__).with_name("interface.txt").read_text().splitlines()
 
 
 def _flags(command, path):
@@ -85,9 +86,11 @@ def entry_points():
 
 
 def python_names():
-    """The exports of the modules that were public in the latest release."""
-    for module in {line.split()[1] for line in recorded("interface", RELEASES[-1]) if line.startswith("py ")}:
-        yield from (f"py {module} {name}" for name in importlib.import_module(module).__all__)
+    """The names that the manual's examples import."""
+    for page in (*ROOT.glob("docs/**/*.md"), *ROOT.glob("packages/*/README.md")):
+        for module, names in re.findall(r"^from (moorage\S*) import (\w.*)", page.read_text(), re.MULTILINE):
+            exported = vars(importlib.import_module(module))
+            yield from (f"py {module} {name}" for name in names.split(", ") if name in exported)
 
 
 CATEGORIES = {
@@ -98,8 +101,9 @@ CATEGORIES = {
     "helm": chart_values,
     "metric": metrics,
     "option": delegation_options,
+    "py": python_names,
     "route": delegation_routes,
 }
 
 if __name__ == "__main__":
-    print("\n".join(sorted({line for lines in (*CATEGORIES.values(), python_names) for line in lines()})))
+    print("\n".join(sorted({line for lines in CATEGORIES.values() for line in lines()})))

@@ -15,7 +15,7 @@ from tests.compatibility.releases import RELEASES
 from tests.real.process import Command
 from tests.waiting import until
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.app.backup.restore import restore_backup
 from moorage.app.machine.run import IMAGES
 from moorage.core.meta import JsonObject, key_of

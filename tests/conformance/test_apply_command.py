@@ -10,7 +10,7 @@ from tests.real.embedded import embedded
 from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import kubernetes
 
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 
 pytestmark = [pytest.mark.conformance, pytest.mark.timeout(600)]
 
@@ -34,7 +34,7 @@ def test_moorage_and_kubectl_can_apply_the_same_objects(serve, tmp_path):
         def stored(kind, name):
             return json.loads(kubectl("get", kind, name, "-o", "json"))
 
-        kubectl("apply", "--server-side", "-f", "-", given=yaml.safe_dump_all(kind.crd() for kind in KINDS))
+        kubectl("apply", "--server-side", "-f", "-", given=yaml.safe_dump_all(kind.crd() for kind in SYSTEM.kinds))
         kubectl("wait", "--for=condition=Established", "crd", "--all")
         secret["stringData"]["obsolete"] = "x"
         kubectl("apply", "-f", "-", given=yaml.safe_dump_all(documents))

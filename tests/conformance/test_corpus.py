@@ -11,7 +11,7 @@ from tests.conformance.play import Target
 from tests.conformance.verdicts import ROOT, AdmissionServer
 
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
-from moorage.keystone import ADMISSIONS
+from moorage.keystone import SYSTEM
 from moorage.keystone.types.backend import KIND
 from moorage.runtime.manifests import files as manifest_files
 from moorage.runtime.manifests.offline import lint
@@ -23,7 +23,7 @@ ACCEPTED = {9, 18, 31}
 
 def test_files_are_admitted_and_refused_without_a_server() -> None:
     """Admitted objects are siblings of later ones. Three files are valid, and 41 fail with the expected messages."""
-    result = lint([(f"{number:02}", 1, obj) for number, _, obj in corpus()], (), ADMISSIONS)
+    result = lint([(f"{number:02}", 1, obj) for number, _, obj in corpus()], (), SYSTEM.admissions)
     for number, words, _ in corpus():
         errors = [item.message for item in result.findings if item.file == f"{number:02}" and item.severity == "error"]
         assert bool(errors) == (number not in ACCEPTED), (number, errors)

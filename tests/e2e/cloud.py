@@ -21,13 +21,13 @@ from tests.real.process import TICK
 
 from moorage.app.wait.watch import until
 from moorage.core.meta import JsonObject, Key, ResourceType, controller_of, is_terminating
-from moorage.keystone import KINDS
+from moorage.keystone import SYSTEM
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
 
-OURS = {kind.kind: kind.resource for kind in KINDS}
+OURS = {kind.kind: kind.resource for kind in SYSTEM.kinds}
 KEYSTONE, BACKEND = OURS["Keystone"], OURS["KeystoneIdentityBackend"]
 TYPES = {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS, **OURS}
 PROBE_AT = "moorage.internal/probe-at"

@@ -9,7 +9,9 @@ from tests.keystone.service import federated
 from tests.keystone.stub_provider import StubProvider
 
 from moorage.core.meta import Key
-from moorage.keystone import backend, external, service
+from moorage.keystone.types.backend import KIND as BACKEND_KIND
+from moorage.keystone.types.external import KIND as EXTERNAL_KIND
+from moorage.keystone.types.service import KIND as SERVICE_KIND
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, PVCS, SECRETS
 
 from .faults import Deleted, Outage, Typo, broken
@@ -80,7 +82,7 @@ class InCloud(PreparedSubject):
 
 
 class Ldap(InCloud):
-    kind = backend.KIND
+    kind = BACKEND_KIND
     faults = (
         Typo("ldap.bindCredentialsSecretRef.name", delays=LDAP_EDIT),
         Deleted("ldap.tls.caBundleSecretRef.name", delays=LDAP_EDIT),
@@ -125,7 +127,7 @@ class ExternalLdapFiles(ExternalLdapApi):
 
 
 class Federated(InCloud):
-    kind = backend.KIND
+    kind = BACKEND_KIND
     edits = {"mappings.0.remote.1.notAnyOf": ["mallory"], "groups.0.roleAssignments.1": None}
     removed = frozenset({"mallory", "member"})
 
@@ -190,7 +192,7 @@ class ExternalSaml(Federated):
 
 
 class Keystone(InCloud):
-    kind = service.KIND
+    kind = SERVICE_KIND
     name = "keystone"
     faults = (
         Typo("bootstrap.adminPasswordSecretRef.name"),
@@ -253,7 +255,7 @@ class KeystoneOnDatabaseServer(Keystone):
 
 
 class ExternalKeystone(InCloud):
-    kind = external.KIND
+    kind = EXTERNAL_KIND
     name = "cloud"
     is_external = True
     external_spec = CA

@@ -15,7 +15,7 @@ from tests.pocketid.oidcclient.harness import CALLBACK, DECLARED
 
 from moorage.core.meta import Key, key_of
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS
-from moorage.pocketid import CONTROLLERS
+from moorage.pocketid import SYSTEM
 from moorage.pocketid.types import api, instance, oidcclient, user, usergroup
 from moorage.pocketid.user.retention import DISABLED_FOR
 
@@ -67,8 +67,8 @@ class OnServer(PreparedSubject):
 
     async def settle(self):
         """The controllers are registered in the order of their dependencies, so one round is enough."""
-        async with cached_context(self.client, CONTROLLERS) as ctx:
-            for controller in CONTROLLERS:
+        async with cached_context(self.client, SYSTEM.controllers) as ctx:
+            for controller in SYSTEM.controllers:
                 for obj in ctx.cache.list(controller.kind.resource):
                     await reconcile_until_stable(controller, ctx, key_of(obj))
 

@@ -10,16 +10,13 @@ from pathlib import Path
 
 from tests.compatibility.behavior import Result
 from tests.compatibility.interface import recorded
-from tests.compatibility.releases import RELEASES
 from tests.real.ports import free_port
 from tests.real.wheels import user_environment
 
 from moorage.node.images.store import default_cache
 
 HAS_JSON = tuple(
-    line.replace("cli", "moorage", 1).removesuffix("--output")
-    for line in recorded("interface", RELEASES[-1])
-    if line.endswith(" --output")
+    line.replace("cli", "moorage", 1).removesuffix("--output") for line in recorded() if line.endswith(" --output")
 )
 
 

@@ -6,8 +6,8 @@ from tests.keystone.external.harness import CLOUDS, stub_harness
 from tests.keystone.login.harness import explained, problems
 
 from moorage.core.health import PROBE_AT, health_of
-from moorage.keystone import backend
-from moorage.keystone.service import KIND
+from moorage.keystone.backend.controller import CONTROLLER as BACKEND_CONTROLLER
+from moorage.keystone.types.service import KIND
 
 pytestmark = pytest.mark.slow
 
@@ -66,7 +66,7 @@ async def test_new_password_is_not_sent_before_bootstrap(env, secrets):
     for name in secrets:
         await env.secret(name, password="next")
 
-    await env.settle(only=backend.CONTROLLER)
+    await env.settle(only=BACKEND_CONTROLLER)
     assert env.cloud.refused_logins == 0
 
 

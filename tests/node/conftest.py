@@ -12,7 +12,7 @@ import pytest
 from tests.real.prepared_apiserver import plain_http_connection
 from tests.waiting import until
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.client import Client

@@ -6,7 +6,7 @@ import copy
 from datetime import UTC, datetime
 from typing import Any
 
-from moorage.pocketid import ADMISSIONS
+from moorage.pocketid import SYSTEM
 from moorage.schema import Admission, FieldError, Review
 
 NOW = datetime(2026, 11, 30, tzinfo=UTC)
@@ -17,7 +17,7 @@ CASE_FOLDERS = {
     "pocketid-user": "PocketIDUser",
     "pocketid-api": "PocketIDAPI",
 }
-BY_KIND = {item.kind.kind: item for item in ADMISSIONS}
+BY_KIND = {item.kind.kind: item for item in SYSTEM.admissions}
 
 
 def complete(admission: Admission, obj: dict[str, Any]) -> dict[str, Any]:

@@ -16,12 +16,12 @@ from tests.real.prepared_apiserver import prepared_apiserver
 from moorage.core.meta import Key, key_of
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid import CONTROLLERS, KINDS
+from moorage.pocketid import SYSTEM
 from moorage.pocketid.types.instance import PORT
 
 HOME = "pocket-id"
 CALLBACK = "https://app.example.org/cb"
-_KINDS = {kind.kind.removeprefix("PocketID"): kind for kind in KINDS}
+_KINDS = {kind.kind.removeprefix("PocketID"): kind for kind in SYSTEM.kinds}
 
 
 @dataclass
@@ -85,10 +85,10 @@ class Site(instance.Harness):
 
     def context(self, fence=None):
         resolver = instance.FakeResolver(self.address)
-        return cached_context(self.client, CONTROLLERS, fence or Fence(), resolver=resolver)
+        return cached_context(self.client, SYSTEM.controllers, fence or Fence(), resolver=resolver)
 
     async def reconcile(self, kind, name):
-        [controller] = (item for item in CONTROLLERS if item.kind is _KINDS[kind])
+        [controller] = (item for item in SYSTEM.controllers if item.kind is _KINDS[kind])
         async with self.context() as ctx:
             await reconcile_until_stable(controller, ctx, _key(name))
 
@@ -97,7 +97,7 @@ class Site(instance.Harness):
         for _ in range(12):
             before = await self._versions()
             async with self.context() as ctx:
-                for controller in CONTROLLERS:
+                for controller in SYSTEM.controllers:
                     for obj in (await self.client.list(controller.kind.resource)).items:
                         await reconcile_until_stable(controller, ctx, key_of(obj), events=self.events)
                 if not await self.kubelet(ctx) and await self._versions() == before:
@@ -105,7 +105,7 @@ class Site(instance.Harness):
         raise AssertionError("the resources do not converge")
 
     async def _versions(self):
-        lists = [await self.client.list(kind.resource) for kind in KINDS]
+        lists = [await self.client.list(kind.resource) for kind in SYSTEM.kinds]
         return [obj["metadata"]["resourceVersion"] for listed in lists for obj in listed.items]
 
     async def status_of(self, kind, name):
@@ -161,6 +161,6 @@ def _key(name):
 
 
 async def _prepare(client):
-    await install_crds(client, KINDS)
+    await install_crds(client, SYSTEM.kinds)
     for namespace in ("shop", "blog", "forum"):
         await create_namespace(client, namespace)

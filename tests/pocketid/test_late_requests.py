@@ -7,7 +7,7 @@ import pytest
 from tests.takeovers import leader
 from tests.waiting import until
 
-from moorage.pocketid import CONTROLLERS
+from moorage.pocketid import SYSTEM
 from moorage.runtime.late_requests import AWAITING_LATE_REQUESTS
 
 from .lifecycle.harness import harness, ready_status
@@ -106,7 +106,7 @@ async def is_applied(env, kind, name="it"):
 
 async def stop_with_a_held_request(env, kind, before, grant, request):
     """Run a leader until the fake holds one of its requests, and return that fault."""
-    async with leader(env.client, CONTROLLERS):
+    async with leader(env.client, SYSTEM.controllers):
         await env.create("User", "member")
         await env.create(
             "API", "orders", resource="https://orders.example.org", permissions=[{"key": "read", "name": "read"}]
@@ -128,7 +128,7 @@ async def stop_with_a_held_request(env, kind, before, grant, request):
 async def test_late_request_leaves_no_access(env, case):
     held = await stop_with_a_held_request(env, case.kind, case.before, case.grant, case.request)
 
-    async with leader(env.client, CONTROLLERS) as successor:
+    async with leader(env.client, SYSTEM.controllers) as successor:
         await until(lambda: is_applied(env, case.kind))
         for removal in case.removals:
             await (env.delete(case.kind, "it") if removal == DELETE else env.edit(case.kind, "it", **removal))
@@ -149,7 +149,7 @@ async def test_first_grant_is_revoked_although_no_leader_saw_it_succeed(env):
     held = await stop_with_a_held_request(env, case.kind, case.before, case.grant, case.request)
     await env.edit(case.kind, "it", apiAccess=None)
 
-    async with leader(env.client, CONTROLLERS) as successor:
+    async with leader(env.client, SYSTEM.controllers) as successor:
         await successor.pass_time(89)
         held.release()
         await until(lambda: grants(env.fake.store))
@@ -162,7 +162,7 @@ async def test_first_grant_is_revoked_although_no_leader_saw_it_succeed(env):
 async def test_late_create_makes_no_second_client(env):
     held = await stop_with_a_held_request(env, "OIDCClient", None, CALLBACKS, "POST /api/oidc/clients")
 
-    async with leader(env.client, CONTROLLERS):
+    async with leader(env.client, SYSTEM.controllers):
         await until(lambda: is_applied(env, "OIDCClient"))
         env.fake.journal.clear()
         held.release()

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from moorage.pocketid import ADMISSIONS
+from moorage.pocketid import SYSTEM
 from moorage.runtime.manifests.offline import lint
 
 from .admission import BY_KIND, admit, complete
@@ -82,7 +82,7 @@ def test_a_client_needs_no_spec():
 def test_field_of_an_unreleased_server_is_refused_with_that_reason(kind, spec, path):
     obj = {"apiVersion": "pocketid.internal/v1alpha1", "kind": kind, "metadata": {"name": "main"}, "spec": spec}
 
-    (finding,) = (item for item in lint([("", 0, obj)], (), ADMISSIONS).findings if item.rule == "UnknownField")
+    (finding,) = (item for item in lint([("", 0, obj)], (), SYSTEM.admissions).findings if item.rule == "UnknownField")
 
     assert (finding.severity, finding.path) == ("error", path)
     assert "unreleased Pocket-ID" in finding.message

@@ -58,7 +58,7 @@ def embedded(folder: Path, *, history: float = 300.0) -> Iterator[Embedded]:
 
 
 async def _serve(data: Path, port: int, kubeconfig: Path, history: float) -> None:
-    from moorage.apiserver import Server
+    from moorage.apiserver.server import Server
 
     server = Server(data, port=port, history=history, service_cidr="10.0.0.0/24")
     ended = asyncio.Event()

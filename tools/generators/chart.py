@@ -32,7 +32,7 @@ def systems() -> str:
         }
         for system in SYSTEMS
     }
-    for_external = rules(pocketid.KINDS, (item for item in pocketid.RULES if item not in DEPLOYING))
+    for_external = rules(pocketid.SYSTEM.kinds, (item for item in pocketid.SYSTEM.rules if item not in DEPLOYING))
     found[pocketid.SYSTEM.name]["rulesWithoutDeploying"] = for_external
 
     cluster_scoped = ["mutatingwebhookconfigurations", *(kind.plural for kind in REFERENCED if not kind.namespaced)]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from moorage import cinder, keystone, pocketid
 from moorage.delegation import controller as delegation
-from moorage.runtime.system import CONSTANTS, System
+from moorage.runtime.system import System
 
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
@@ -24,13 +24,12 @@ if TYPE_CHECKING:
     RULES: tuple[Access, ...]
 
 SYSTEMS: Final[tuple[System, ...]] = (keystone.SYSTEM, cinder.SYSTEM, pocketid.SYSTEM, delegation.SYSTEM)
-__all__ = ["ADMISSIONS", "CONTROLLERS", "KINDS", "RULES", "SYSTEMS", "admissions_of", "reasons_of"]
 
 
 def __getattr__(name: str) -> Any:
-    if name not in CONSTANTS:
+    if name not in ("ADMISSIONS", "CONTROLLERS", "KINDS", "RULES"):
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    found = tuple(chain.from_iterable(system.constant(name) for system in SYSTEMS))
+    found = tuple(chain.from_iterable(getattr(system, name.lower()) for system in SYSTEMS))
     globals()[name] = found
     return found
 

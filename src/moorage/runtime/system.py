@@ -9,16 +9,12 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final
-
-from moorage.compat import current_name
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
     from moorage.runtime.spec import ControllerSpec
     from moorage.schema import Admission, Kind
-
-CONSTANTS: Final = ("ADMISSIONS", "KINDS", "CONTROLLERS", "RULES")
 
 
 @dataclass(frozen=True)
@@ -42,7 +38,7 @@ class System:
 
     @cached_property
     def kinds(self) -> tuple[Kind[Any], ...]:
-        return tuple(self._import(self.types.format(folder=folder)).KIND for folder in self.folders.values())
+        return tuple(map(self.kind, self.folders))
 
     @cached_property
     def admissions(self) -> tuple[Admission, ...]:
@@ -52,14 +48,14 @@ class System:
     def controllers(self) -> tuple[ControllerSpec[Any, Any], ...]:
         return tuple(self.module(kind, "controller").CONTROLLER for kind in self.folders)
 
-    @property
-    def rooms(self) -> tuple[ControllerSpec[Any, Any], ...]:
-        """Deprecated name of `controllers`."""
-        return self.controllers
-
     @cached_property
     def rules(self) -> tuple[Access, ...]:
         return tuple(self._import(self.access).ACCESS)
+
+    def kind(self, name: str) -> Kind[Any]:
+        """Load only this kind's model."""
+        kind: Kind[Any] = self._import(self.types.format(folder=self.folders[name])).KIND
+        return kind
 
     def admissions_of(self, kinds: Collection[str]) -> tuple[Admission, ...]:
         """Load only the admission rules of these kinds. Kinds of other systems are ignored."""
@@ -71,22 +67,6 @@ class System:
 
     def module(self, kind: str, name: str) -> Any:
         return self._import(f"{self.folders[kind]}.{name}")
-
-    def constant(self, name: str) -> Any:
-        """Look up one of CONSTANTS. Serves as the package's `__getattr__`."""
-        if current_name(name) not in CONSTANTS:
-            raise AttributeError(f"module {self.package!r} has no attribute {name!r}")
-        return getattr(self, current_name(name).lower())
-
-    def kind_constant(self, kind: str, name: str) -> Any:
-        """Look up KIND, ADMISSION or CONTROLLER. Serves as the `__getattr__` of a kind's package."""
-        folder = self.folders[kind]
-        name = current_name(name)
-        if name == "KIND":
-            return self._import(self.types.format(folder=folder)).KIND
-        if name in ("ADMISSION", "CONTROLLER"):
-            return getattr(self.module(kind, name.lower()), name)
-        raise AttributeError(f"module '{self.package}.{folder}' has no attribute {name!r}")
 
     def _import(self, module: str) -> Any:
         return import_module(f"{self.package}.{module}")

@@ -23,11 +23,11 @@ from tests.real.process import Command, running
 
 from moorage.core.meta import JsonObject
 from moorage.kube.resources import NAMESPACES, SECRETS
-from moorage.pocketid import KINDS
+from moorage.pocketid import SYSTEM
 
 ROOT = Path(__file__).parents[3]
 FOLDER = ROOT / "examples" / "pocketid-client"
-TYPES = {"Namespace": NAMESPACES, "Secret": SECRETS, **{kind.kind: kind.resource for kind in KINDS}}
+TYPES = {"Namespace": NAMESPACES, "Secret": SECRETS, **{kind.kind: kind.resource for kind in SYSTEM.kinds}}
 CLIENT, GROUP, INSTANCE = TYPES["PocketIDOIDCClient"], TYPES["PocketIDUserGroup"], TYPES["PocketIDInstance"]
 NAMESPACE, APP, CREDENTIALS = "pocket-id", "my-app", "my-app-oidc-credentials"
 API_KEY = "an-api-key-of-this-test-0123456789"

@@ -25,7 +25,7 @@ async def declare(api, kind, name, spec):
 
 async def test_only_a_deployed_instance_needs_rights_to_workloads(tmp_path):
     fake = Fake()
-    reduced = rules(pocketid.KINDS, (item for item in pocketid.RULES if item not in DEPLOYING))
+    reduced = rules(pocketid.SYSTEM.kinds, (item for item in pocketid.SYSTEM.rules if item not in DEPLOYING))
 
     with (
         running(fake) as url,

@@ -10,7 +10,8 @@ from tests.e2e.access.sites import State30, StateWithApache30, output_of
 from tests.e2e.access.sources import OpenLDAP, backend_manifest
 from tests.e2e.sign_on.cloud import PROJECT
 
-from moorage.keystone import backend, external
+from moorage.keystone.types.backend import KIND as BACKEND_KIND
+from moorage.keystone.types.external import KIND as EXTERNAL_KIND
 
 from .example import Example
 
@@ -24,7 +25,7 @@ def spec_of(manifest):
 class Backend(Example):
     """`access` has each person's roles, and their account's name and ID."""
 
-    kind = backend.KIND
+    kind = BACKEND_KIND
     marks = (pytest.mark.e2e, pytest.mark.acceptance)
     site_class = source_class = None
 
@@ -162,7 +163,7 @@ class SamlBackend(Backend):
 class ExistingCloud(Backend):
     """The backend stays as it is, while the ExternalKeystone loses its lines."""
 
-    kind = external.KIND
+    kind = EXTERNAL_KIND
     site_class, source_class = State30, OpenLDAP
     spec = {
         "authURL": "$url",

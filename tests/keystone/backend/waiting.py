@@ -7,7 +7,7 @@ from tests.waiting import until
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Outcome
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.context import ReconcileContext

@@ -20,7 +20,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Done, Outcome
 from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
-from moorage.pocketid import KINDS
+from moorage.pocketid import SYSTEM
 from moorage.pocketid.types.references import READY
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.reconciler import Reconciler
@@ -30,7 +30,7 @@ from moorage.schema.kind import Kind
 NAMESPACE = "pocket-id"
 INSTANCE_NAMESPACE = "identity"
 """The instance's namespace in `tenant_harness`."""
-_KINDS: dict[str, Kind[Any]] = {kind.kind.removeprefix("PocketID"): kind for kind in KINDS}
+_KINDS: dict[str, Kind[Any]] = {kind.kind.removeprefix("PocketID"): kind for kind in SYSTEM.kinds}
 
 
 @dataclass
@@ -171,5 +171,5 @@ async def tenant_harness(folder: Path, controller: ControllerSpec[Any, Any]) -> 
 
 
 async def prepare(client: Client) -> None:
-    await install_crds(client, KINDS)
+    await install_crds(client, SYSTEM.kinds)
     await create_namespace(client, NAMESPACE)

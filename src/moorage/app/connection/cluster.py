@@ -100,7 +100,7 @@ def kind_named(name: str) -> Kind[Any]:
     from moorage.app.systems import SYSTEMS
 
     kind = moorage_resource_named(name).kind
-    return next(system.kind_constant(kind, "KIND") for system in SYSTEMS if kind in system.folders)
+    return next(system.kind(kind) for system in SYSTEMS if kind in system.folders)
 
 
 def moorage_resource_named(name: str) -> ResourceType:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ssl
 from dataclasses import dataclass
 
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.core.secret import SecretText
 from moorage.kube.config import Connection
 from moorage.kube.credentials import Credential

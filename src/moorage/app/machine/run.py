@@ -15,7 +15,7 @@ from pathlib import Path
 import click
 
 from moorage import cinder, keystone
-from moorage.apiserver import Server
+from moorage.apiserver.server import Server
 from moorage.app.backup.restored_copy import WaitingPods, pause_if_restored, restored_resources
 from moorage.app.backup.unfinished import refuse_unfinished_restore
 from moorage.app.machine.address_claim import claim_addresses

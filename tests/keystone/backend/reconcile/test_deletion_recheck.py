@@ -12,7 +12,7 @@ from tests.keystone.backend.ldap_steps import attached, deleted
 from tests.keystone.backend.waiting import reconcile_and_get, settle
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.reconcile.plan import DeleteDomain, DisableDomain
 from moorage.runtime.spec import Event, Finalized
 

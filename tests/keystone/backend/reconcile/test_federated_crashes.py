@@ -12,7 +12,7 @@ from tests.crashpoints import Fence, every_crash_point, reconcile_until_stable
 from tests.keystone.backend.harness import BACKENDS, KEY, Harness, harness
 from tests.keystone.backend.waiting import settle, sync_cache
 
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.runtime.context import ReconcileContext
 
 pytestmark = [pytest.mark.slow, pytest.mark.case("P5"), pytest.mark.timeout(900)]

@@ -16,7 +16,7 @@ from tests.real.keystone import PASSWORD, keystone
 from moorage.core.outcome import Done
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.openstack.identity.access import Grant, Scope
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.federation import Protocol

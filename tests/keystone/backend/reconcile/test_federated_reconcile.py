@@ -26,8 +26,8 @@ from tests.keystone.backend.waiting import settle, sync_cache
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done
-from moorage.keystone.backend import CONTROLLER
 from moorage.keystone.backend.clients.caches import shared_cache
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.reconcile.federation.lookup_cache import ObjectCache
 from moorage.keystone.backend.reconcile.state import domain_id_of
 from moorage.keystone.key_pair import generate_pair

@@ -9,8 +9,8 @@ from tests.keystone.external.harness import probing_with
 
 from moorage.core.health import health_of
 from moorage.core.outcome import Done
-from moorage.keystone.backend import CONTROLLER
 from moorage.keystone.backend.clients.ldap.result import Impact, ProbeResult
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.reconcile.ldap import lookups, observe
 from moorage.keystone.backend.reconcile.ldap.external.state import UNUSABLE, UserLookup
 from moorage.keystone.backend.reconcile.rule import HEALTHY_POLL

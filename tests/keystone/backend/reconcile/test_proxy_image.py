@@ -11,7 +11,7 @@ from tests.keystone.backend.harness import BACKENDS, KEY, KEYSTONE_KEY, PROXY, H
 from tests.keystone.backend.waiting import settle, sync_cache
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.spec import Event

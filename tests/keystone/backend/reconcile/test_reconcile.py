@@ -18,7 +18,7 @@ from tests.keystone.backend.waiting import settle, sync_cache
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done, Failed, Waiting
-from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.reconcile.state import domain_id_of
 from moorage.keystone.types.backend import FINALIZER
 from moorage.keystone.types.service import KIND as KEYSTONE

@@ -29,9 +29,10 @@ from moorage.cli import status
 from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
-from moorage.keystone.backend import CONTROLLER, KIND
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.rollout.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
+from moorage.keystone.types.backend import KIND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.openstack.workloads import allowed_ports

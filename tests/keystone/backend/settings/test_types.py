@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from moorage.keystone.backend import CONTROLLER, KIND
+from moorage.keystone.backend.controller import CONTROLLER
 from moorage.keystone.backend.settings.ldap.variant import OPTIONS
 from moorage.keystone.types import backend
-from moorage.keystone.types.backend import FINALIZER
+from moorage.keystone.types.backend import FINALIZER, KIND
 from moorage.schema import validate_crd_schema
 
 SPEC: dict[str, Any] = KIND.schema()["properties"]["spec"]
