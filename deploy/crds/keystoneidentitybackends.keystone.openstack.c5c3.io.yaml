@@ -1489,10 +1489,6 @@ spec:
                     description: The claims or the group attribute that IDs come from. Kept while mappings or ldap.groups
                       is empty.
                     x-kubernetes-list-type: atomic
-                  forced:
-                    type: boolean
-                    description: Whether the force-rollout annotation was already "true", so that it forces no further change
-                      of IDs.
                   startTLS:
                     type: boolean
                     description: Whether spec.ldap.tls has turned STARTTLS on.
@@ -1518,6 +1514,48 @@ spec:
                     x-kubernetes-list-type: atomic
                 required:
                 - settings
+              approved:
+                type: object
+                description: The settings to roll out. No other edit reaches Keystone's files.
+                properties:
+                  settings:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: The spec without keystoneRef, domain, type and groups. Absent if status.accepted has the
+                      same.
+                  revision:
+                    type: string
+                    description: Identifies the Secrets and files that have passed their test. Absent until they have.
+                  replaces:
+                    type: string
+                    description: Identifies the LDAP files that they were compared with.
+                  keeps:
+                    type: array
+                    items:
+                      type: string
+                    description: 'The inputs that stay as they are in effect: credential, certificates or document.'
+                    x-kubernetes-list-type: atomic
+              fallback:
+                type: object
+                description: The OIDC or SAML settings to use while the approved ones cannot be.
+                properties:
+                  settings:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: The spec without keystoneRef, domain, type and groups. Absent if status.accepted has the
+                      same.
+                  revision:
+                    type: string
+                    description: Identifies the Secrets and files that have passed their test. Absent until they have.
+                  replaces:
+                    type: string
+                    description: Identifies the LDAP files that they were compared with.
+                  keeps:
+                    type: array
+                    items:
+                      type: string
+                    description: 'The inputs that stay as they are in effect: credential, certificates or document.'
+                    x-kubernetes-list-type: atomic
               samlSPMetadataSecretName:
                 type: string
                 description: Secret with the service provider's SAML metadata.

@@ -113,17 +113,9 @@ def _from_wire(stored: Mapping[str, Any]) -> HeldChange:
     )
 
 
-def is_forced(annotations: Mapping[str, str] | None, *revisions: str, accepts_true: bool = False) -> bool:
-    """Whether the annotation forces the change that one of `revisions` identifies.
-
-    The value `true` names no change, so it would go on forcing later mistakes. It always forces LDAP settings that
-    fail their probe, and forces an edit of a backend's IDs once. No other hold accepts it.
-    """
-    value = (annotations or {}).get(FORCE_ROLLOUT)
-    if value == "true":
-        return accepts_true
-
-    forced = (value or "").split(_REVISION_SEPARATOR)
+def is_forced(annotations: Mapping[str, str] | None, *revisions: str) -> bool:
+    """Whether the annotation forces the change that one of `revisions` identifies."""
+    forced = (annotations or {}).get(FORCE_ROLLOUT, "").split(_REVISION_SEPARATOR)
     return any(revision in forced for revision in revisions if revision)
 
 
@@ -146,9 +138,7 @@ def revision_of(edits: Sequence[Edit]) -> str:
     return f"{ID_REVISION_PREFIX}{content_hash({'edits': values.encode()})[:8]}"
 
 
-def held_warnings(
-    edits: Sequence[Edit], annotations: Mapping[str, str] | None = None, *, accepts_true: bool = False
-) -> list[str]:
+def held_warnings(edits: Sequence[Edit], annotations: Mapping[str, str] | None = None) -> list[str]:
     """Build the admission warnings for edits that the controller holds back, unless the annotations force them.
 
     Admission compares with the stored object, not with the running pods, so it may take a revert for an edit.
@@ -157,7 +147,7 @@ def held_warnings(
     outcome = (
         f"unless it is a revert, the change is held back until forced with the annotation {FORCE_ROLLOUT}={revision}"
     )
-    if is_forced(annotations, revision, accepts_true=accepts_true):
+    if is_forced(annotations, revision):
         outcome = "the change is forced, and will be rolled out"
     return [f"{edit}; {outcome}" for edit in edits]
 

@@ -55,7 +55,6 @@ class Probe:
         run: turns every expected error into a result. A subclass of `Check` can carry details.
         inputs: the settings and credentials that `run` uses. A result for other inputs is discarded.
         credential: what `run` logs in with. After a result that `may_lock`, the probe waits for the account's backoff.
-        also_enqueues: other resources whose reconciles read the result.
         lifetime: the seconds for which a result is reused, given the number of consecutive failures. Such a probe runs
             only on demand, for a reconcile that acts on a fresh result.
         timeout: None if `run` has its own time limits.
@@ -67,7 +66,6 @@ class Probe:
     inputs: object = field(repr=False)
     target: str = ""
     credential: Credential | None = None
-    also_enqueues: tuple[Subject, ...] = ()
     lifetime: Callable[[Check, int], float] | None = None
     timeout: float | None = _TIMEOUT
     interval: float = math.inf
@@ -210,8 +208,7 @@ class Prober:
         is_new_refusal = found.may_lock and entry.attempts is not None  # the status must store its count
         has_changed = entry.result != before or is_new_refusal
         if has_changed and (entry.is_late or not on_demand):
-            for resource, key in (subject, *entry.probe.also_enqueues):
-                ctx.enqueue(resource, key)
+            ctx.enqueue(*subject)
 
     def _next_delay(self, entry: _Entry, found: Check, now: datetime) -> float:
         """Count the result. A new failure is tried again soon, because the server may only be restarting."""

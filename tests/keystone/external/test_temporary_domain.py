@@ -85,7 +85,9 @@ async def test_routine_lookup_waits_for_the_directory(env, result, reason):
 async def test_forced_change_is_stored_without_a_lookup(env):
     await attach(env)
     env.probe = lambda _: HANGS
-    await env.edit(ldap={"url": SILENT}, annotations={FORCE_ROLLOUT: "true"})
+    await env.edit(ldap={"url": SILENT})
+    await env.converge()
+    await env.edit(annotations={FORCE_ROLLOUT: (await env.get())["status"]["heldChange"]["revision"]})
     await env.converge()
     assert env.cloud.configs[env.cloud.domain_id("corp")]["ldap"]["url"] == SILENT
     assert lookups(env) == []

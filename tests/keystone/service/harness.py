@@ -15,6 +15,7 @@ from typing import Any
 
 from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
+from pydantic import ValidationError
 from tests.crashpoints import Fence, cached_context, reconcile_until_stable
 from tests.e2e.cloud import Cloud
 from tests.e2e.example import NO_SCHEDULED_WORK
@@ -23,6 +24,8 @@ from tests.real.prepared_apiserver import prepared_apiserver
 
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.http.sessions import Sessions
+from moorage.keystone.backend.rollout.identity_gate import gate
+from moorage.keystone.backend.rollout.inputs import untested_approval
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
@@ -31,6 +34,7 @@ from moorage.kube.errors import NotFound
 from moorage.kube.resources import CRDS, NAMESPACES
 from moorage.openstack.kinds import DEPLOYMENT, JOB, OWNED, POD, SECRET, SERVICE
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.diff import merge_patch
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event
 from moorage.schema.kind import Kind
@@ -148,13 +152,32 @@ class KeystoneHarness:
             ctx.published = self.published
             try:
                 for _ in range(30):
+                    await self.approve_backends(ctx)
                     await reconcile_until_stable(ours, ctx, self.key, events=self.events)
-                    if not await self.node(ctx):
+                    if not await self.node(ctx) and not await self.approve_backends(ctx):
                         return
             finally:
                 ctx.probes.stop()
                 await asyncio.shield(ctx.http.close())  # a simulated crash also cancels this task
         raise AssertionError("the reconcile does not converge")
+
+    async def approve_backends(self, ctx: ReconcileContext) -> bool:
+        """Approve, without probes, the backends that no controller reconciles. Return whether any approval changed."""
+        changed = False
+        for obj in (await self.client.list(BACKEND.resource, self.namespace)).items:
+            status = obj.get("status") or {}
+            if status.get("observedGeneration", 0) > 0:
+                continue
+
+            with contextlib.suppress(ValidationError):
+                backend = gate(BACKEND.parse(obj)).backend
+                await _load_secrets(ctx)
+                approved = untested_approval(ctx, backend)
+                if approved != status.get("approved"):
+                    patch = merge_patch({"approved": status.get("approved") or {}}, {"approved": approved})
+                    await self._status(ctx, BACKEND.resource, obj, patch)
+                    changed = True
+        return changed
 
     async def node(self, ctx: ReconcileContext) -> bool:
         """Finish Jobs, deletions and rollouts. Return whether there was anything to do."""
@@ -336,3 +359,8 @@ async def established(client: Client, kind: Kind[Any]) -> None:
 def _is_established(crd: JsonObject) -> bool:
     conditions = (crd.get("status") or {}).get("conditions") or ()
     return any(c["type"] == "Established" and c["status"] == "True" for c in conditions)
+
+
+async def _load_secrets(ctx: ReconcileContext) -> None:
+    secrets = ctx.cache.reflector(SECRET)
+    await secrets.load(secrets.stubs(lambda _obj: True))

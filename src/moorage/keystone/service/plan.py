@@ -76,6 +76,15 @@ class RotatePassword:
 
 
 @dataclass(frozen=True, slots=True)
+class StoreResult:
+    """Add a Job's result to its Secret, unless the request in it has changed meanwhile."""
+
+    secret: JsonObject = field(repr=False)
+    key: str
+    result: str
+
+
+@dataclass(frozen=True, slots=True)
 class Warn:
     """Emit a warning event about the preceding actions."""
 
@@ -94,6 +103,7 @@ Action: TypeAlias = (
     | GeneratePassphrase
     | GeneratePair
     | SwitchPair
+    | StoreResult
     | Warn
 )
 

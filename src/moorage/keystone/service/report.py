@@ -27,7 +27,6 @@ from .backend_fault import backend_fault
 from .cache_replicas import NOT_SHARED
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
-from .directory_trials import access_events
 from .held import held_change
 from .keys.lost import CREDENTIAL_KEYS_LOST
 from .probed_settings import PROBED_SETTINGS
@@ -170,7 +169,7 @@ def _status(state: KeystoneState) -> JsonObject:
 
 def _skipped(state: KeystoneState) -> list[JsonObject]:
     """Publish the reasons for the backend controller, which cannot see conflicts in TLS trust or total size."""
-    generations = {item.name: item.backend.metadata.generation for item in state.inputs.backends}
+    generations = {item.name: item.generation for item in state.inputs.backends}
     return [
         {
             "name": excluded.name,
@@ -202,7 +201,6 @@ def _backend_events(state: KeystoneState) -> Iterator[Event]:
 
 def _events(state: KeystoneState, reported: tuple[Condition, ...]) -> Iterator[Event]:
     yield from _backend_events(state)
-    yield from access_events(state)
     extra = find(reported, EXTRA_CONFIG)
     known = find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):

@@ -462,14 +462,28 @@ class Accepted(Model):
         list_type="atomic",
         default_in_schema=False,
     )
-    forced: bool | None = field(
-        None, doc='Whether the force-rollout annotation was already "true", so that it forces no further change of IDs.'
-    )
     start_tls: bool | None = field(None, alias="startTLS", doc="Whether spec.ldap.tls has turned STARTTLS on.")
     replaced_search: ReplacedSearch | None = field(None, doc="Lets a revert of the last LDAP edit roll out.")
     replaced_conditions: tuple[str, ...] | None = field(
         None,
         doc="Identifies the conditions of mapping rules that stay beside their replacements until a hold ends.",
+        list_type="atomic",
+    )
+
+
+class Approval(Model):
+    """Settings that Keystone's files are rendered from."""
+
+    settings: dict[str, Any] | None = field(
+        None, doc="The spec without keystoneRef, domain, type and groups. Absent if status.accepted has the same."
+    )
+    revision: str | None = field(
+        None, doc="Identifies the Secrets and files that have passed their test. Absent until they have."
+    )
+    replaces: str | None = field(None, doc="Identifies the LDAP files that they were compared with.")
+    keeps: tuple[str, ...] | None = field(
+        None,
+        doc="The inputs that stay as they are in effect: credential, certificates or document.",
         list_type="atomic",
     )
 
@@ -533,6 +547,8 @@ class Status(Model):
     domain_config: DomainConfigStatus | None = field(None, doc="State of an LDAP backend of an ExternalKeystone.")
     adoption: Adoption | None = field(None, doc="Present if the backend adopts settings that were already in use.")
     accepted: Accepted | None = field(None, doc="The settings from which Keystone has derived user and group IDs.")
+    approved: Approval | None = field(None, doc="The settings to roll out. No other edit reaches Keystone's files.")
+    fallback: Approval | None = field(None, doc="The OIDC or SAML settings to use while the approved ones cannot be.")
     saml_sp_metadata_secret_name: str | None = field(
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."
     )

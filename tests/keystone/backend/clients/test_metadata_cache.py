@@ -29,7 +29,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
 from moorage.keystone.backend.clients.federation.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
-from moorage.keystone.backend.rollout.provider_metadata import forget, lookup
+from moorage.keystone.backend.delivery.provider_metadata import forget, lookup
 from moorage.keystone.backend.settings.render_inputs import Document, Fault
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE

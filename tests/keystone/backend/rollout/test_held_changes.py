@@ -30,7 +30,7 @@ from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.controller import CONTROLLER
-from moorage.keystone.backend.rollout.observe_files import mounted_secret
+from moorage.keystone.backend.delivery.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.backend import KIND
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -221,7 +221,7 @@ async def test_a_refused_password_replaces_one_that_is_refused_too(env: HoldHarn
     assert await env.mounted() != before
 
 
-async def test_the_annotation_forces_one_change_or_all(env: HoldHarness) -> None:
+async def test_the_annotation_forces_only_the_change_that_it_names(env: HoldHarness) -> None:
     await env.hold()
     await env.annotate("force-rollout", (await env.backend())["status"]["directoryRejection"]["revision"])
     assert (await env.reconcile())["ConfigProjected"] == PROJECTED
@@ -229,7 +229,7 @@ async def test_the_annotation_forces_one_change_or_all(env: HoldHarness) -> None
     await env.reconcile()
     await env.hold()
     await env.annotate("force-rollout", "true")
-    assert (await env.reconcile())["ConfigProjected"] == PROJECTED
+    assert (await env.reconcile())["ConfigProjected"] == HELD
 
 
 async def test_a_forced_id_attribute_is_still_probed(env: HoldHarness) -> None:

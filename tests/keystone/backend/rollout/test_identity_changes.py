@@ -72,36 +72,22 @@ async def test_a_revision_forces_only_its_own_edit(env):
     assert await projected(env) == HELD
 
 
-async def test_true_forces_one_edit_until_it_is_set_again(env):
+async def test_true_forces_nothing(env):
     await env.backend()
     await roll_out(env)
-    await env.edit(ldap=BY_MAIL)
     await annotate(env, "true")
-    await roll_out(env)
-    await env.edit(ldap={"users": {"idAttribute": "uid"}})
-    assert await projected(env) == HELD
-    await annotate(env, None)
-    assert await projected(env) == HELD
-    await annotate(env, "true")
-    await roll_out(env)
 
-
-async def warnings_with_true(env, ldap):
     stored = await env.stored()
-    edited = merge_patch(stored, {"metadata": {"annotations": {FORCE_ROLLOUT: "true"}}, "spec": {"ldap": ldap}})
-    return " ".join(_edit_warnings(KIND.parse(edited), stored))
+    edited = KIND.parse(merge_patch(stored, {"spec": {"ldap": BY_MAIL}}))
+    assert "held back until forced" in " ".join(_edit_warnings(edited, stored))
+
+    await env.edit(ldap=BY_MAIL)
+    assert await projected(env) == HELD
 
 
-async def test_warnings_say_what_true_forces(env):
-    await env.backend()
-    await roll_out(env)
-    assert "the change is forced" in await warnings_with_true(env, BY_MAIL)
-
-    await annotate(env, "true")
-    await roll_out(env)
-    assert "held back until forced" in await warnings_with_true(env, BY_MAIL)
-    assert "even if they fail" in await warnings_with_true(env, {"users": {"treeDN": "ou=typo"}})
-    assert not await warnings_with_true(env, {})
+async def name_the_revision(env):
+    await settle(env)
+    await annotate(env, (await env.stored())["status"]["heldChange"]["revision"])
 
 
 async def test_only_user_ids_in_effect_need_confirmation(env):
@@ -115,7 +101,7 @@ async def test_only_user_ids_in_effect_need_confirmation(env):
     assert "IDChangeForced" not in str(await env.stored())
 
     await env.edit(ldap=BY_MAIL)
-    await annotate(env, "true")
+    await name_the_revision(env)
     await settle(env)
     assert "IDChangeForced" not in str(await env.stored())
 
@@ -193,11 +179,11 @@ async def test_a_held_federation_edit_writes_nothing_to_keystone(env, edit):
     assert env.stub.writes()
 
 
-async def test_true_forces_a_new_issuer_until_it_is_rolled_out(env):
+async def test_a_force_of_a_new_issuer_lasts_until_it_is_rolled_out(env):
     await env.oidc()
     await roll_out(env)
     await env.edit(oidc={"issuer": "https://127.0.0.1:1/other"})
-    await annotate(env, "true")
+    await name_the_revision(env)
     await settle(env)
 
     await roll_out(env)

@@ -11,7 +11,8 @@ from moorage.apiserver.patch import merge_patch
 from moorage.app.wait.obstacles import hold_grace
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.health import PROBE_AT
-from moorage.keystone.backend.rollout.identity_gate import gate, record
+from moorage.keystone.backend.delivery.accepted import record
+from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend.rollout.reverts import is_revert, replaced_search
 from moorage.keystone.backend.settings.ldap.disabled_accounts import ACCOUNT_LOCK
 from moorage.keystone.types.backend import KIND
@@ -99,7 +100,7 @@ def test_part_is_applied_once(before, after, served):
         ({"heldChange": {"cause": "SuspectedTypo"}}, {}, False),
         ({"observedGeneration": 1}, {}, False),
         ({}, {"annotations": {FORCE_ROLLOUT: "2-abc"}}, False),
-        ({}, {"annotations": {FORCE_ROLLOUT: "true"}}, False),
+        ({}, {"annotations": {FORCE_ROLLOUT: "true"}}, True),
         ({}, {"deletionTimestamp": "2026-01-01T00:00:00Z"}, False),
     ],
 )

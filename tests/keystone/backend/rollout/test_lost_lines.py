@@ -22,8 +22,8 @@ from tests.keystone.backend.snapshots import backend_of
 from tests.keystone.external.federated import ISSUER, saml
 
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.keystone.backend.rollout.identity_gate import gate, record, with_replaced_conditions
-from moorage.keystone.backend.rollout.removals import with_fields
+from moorage.keystone.backend.delivery.accepted import record, with_fields
+from moorage.keystone.backend.rollout.identity_gate import gate, with_replaced_conditions
 from moorage.keystone.backend.settings.compare.lost_lines import compared_rules, lost_lines
 from moorage.keystone.types.backend import KIND, Status
 

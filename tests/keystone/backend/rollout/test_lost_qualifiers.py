@@ -4,7 +4,8 @@ import pytest
 from tests.keystone.backend.harness import backend
 
 from moorage.core.edits import FORCE_ROLLOUT
-from moorage.keystone.backend.rollout.identity_gate import gate, record
+from moorage.keystone.backend.delivery.accepted import record
+from moorage.keystone.backend.rollout.identity_gate import gate
 from moorage.keystone.backend.settings.assignments import assignments_of
 from moorage.keystone.backend.settings.compare.lost_qualifiers import restore_qualifiers
 from moorage.keystone.types.backend import KIND

@@ -7,6 +7,7 @@ import pytest
 from moorage.core.redaction import redacted
 from moorage.keystone.backend.admission import ADMISSION
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
+from moorage.keystone.backend.delivery.accepted import record
 from moorage.keystone.backend.rollout import identity_gate
 from moorage.keystone.backend.rollout.ldap_detection import awaits_record, detected
 from moorage.keystone.backend.rollout.reverts import options_edit
@@ -123,7 +124,7 @@ def test_backend_without_a_record_or_a_probe_has_no_flag():
     ],
 )
 def test_only_what_the_manifest_had_stated_is_a_lost_line(old, new, omitted):
-    accepted = identity_gate.record(KIND.parse(manifest() | {"spec": old.to_wire()})).to_wire()
+    accepted = record(KIND.parse(manifest() | {"spec": old.to_wire()})).to_wire()
     backend = KIND.parse(manifest() | {"spec": new.to_wire(), "status": {"accepted": accepted}})
 
     edit = options_edit(backend, section_of(old, LOCK), section_of(new, LOCK), datetime.now(UTC))
@@ -200,7 +201,7 @@ def test_starttls_that_nobody_wrote_must_pass_its_test():
 
 
 def edited(old, new, **record):
-    accepted = identity_gate.record(KIND.parse(old)).to_wire() | record
+    accepted = record(KIND.parse(old)).to_wire() | record
     return identity_gate.gate(KIND.parse(new | {"status": {"accepted": accepted}}))
 
 

@@ -7,7 +7,7 @@ from tests.keystone.backend.rules import STAFF, among, backend, project, rule
 from tests.keystone.backend.snapshots import backend_of
 
 from moorage.keystone.backend.admission import ADMISSION
-from moorage.keystone.backend.rollout.removals import with_fields
+from moorage.keystone.backend.delivery.accepted import with_fields
 from moorage.keystone.backend.settings.mappings import schema_version
 from moorage.schema.review import Review, to_verdict
 

@@ -50,6 +50,11 @@ class DeleteDomain(Plan):
     id: str
 
 
+@dataclass(frozen=True, slots=True)
+class RequestTrial(Plan):
+    """Write the Secret that asks the Keystone's controller to test an LDAP edit in a Job."""
+
+
 DomainPlan: TypeAlias = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
 
 

@@ -13,8 +13,9 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.health import Health
+from moorage.keystone.backend.delivery.mount import Delivery, Mount
+from moorage.keystone.backend.delivery.proposal import Proposal
 from moorage.keystone.backend.render import VARIANTS, Projection
-from moorage.keystone.backend.rollout.delivery import Delivery, Mount
 from moorage.keystone.backend.settings.assignments import Assignment, assignments_of
 from moorage.keystone.backend.settings.markers import Lineage
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
@@ -98,6 +99,7 @@ class BackendState(ABC):
         awaits_file_release: the ExternalKeystone has yet to record that this released backend's files stay.
         lineage: the tag by which a successor recognizes the domain; None in mode Adopt.
         expects_late_request: an unanswered request may still grant a role, so a revoked one stays recorded.
+        proposal: what the gate hands to the Keystone's controller, if that delivers files for this backend.
     """
 
     declared: KeystoneIdentityBackend
@@ -122,6 +124,7 @@ class BackendState(ABC):
     awaits_file_release: bool = False
     lineage: Lineage | None = None
     expects_late_request: bool = False
+    proposal: Proposal | None = None
 
     creates_groups: ClassVar[bool]
     teardown_failure: ClassVar[str]

@@ -7,22 +7,20 @@ from datetime import datetime
 
 from moorage.core.digest import content_hash, json_digest
 from moorage.core.edits import is_forced
-from moorage.core.meta import Key
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target, target_of
-from moorage.keystone.backend.render import Projection, project, secret_names
+from moorage.keystone.backend.delivery.ldap_files import MountedConfig, mounted_config
+from moorage.keystone.backend.delivery.observe_files import ldap_files, secret_versions
+from moorage.keystone.backend.render import Projection, project
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit
 from moorage.keystone.backend.settings.ldap.defaults import completed_options
 from moorage.keystone.backend.settings.ldap.variant import conf_key, credentials
 from moorage.keystone.backend.settings.render_inputs import STAND_IN, Data, Fault, RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.kube.resources import SECRETS
 from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
 
-from .ldap_files import MountedConfig, mounted_config
 from .ldap_trial import DirectoryTrial, trial_of
-from .observe_files import ldap_files
 from .reverts import options_edit
 
 
@@ -55,11 +53,6 @@ class Candidate:
         """Whether the settings need a passed test even during an outage. Other edits may be its repair."""
         return self.is_removal or (self.edit is not None and self.edit.must_pass)
 
-    @property
-    def is_change(self) -> bool:
-        """Whether Keystone gets a file that it does not have yet, unless that is held."""
-        return self.replaces is not None or self.is_first
-
 
 def candidate_of(
     ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs, desired: Projection | None = None
@@ -82,7 +75,7 @@ def candidate_of(
     target = target_of(ldap, options, bind, (ca or {}).get("ca.crt"))
     annotations = backend.metadata.annotations or {}
     revision = revision_of(ctx, backend)
-    forced = is_forced(annotations, revision, accepts_true=True)
+    forced = is_forced(annotations, revision)
     if forced or (inputs.external is not None and inputs.external.domain_config == "API"):
         return Candidate(backend, target, revision, None)
 
@@ -91,7 +84,7 @@ def candidate_of(
     if replaces is None:
         return Candidate(backend, target, revision, None, is_first=not mounted)
 
-    settings = json_digest([ldap.to_wire(), backend.spec.extra_options, _secret_versions(ctx, backend)])[:16]
+    settings = json_digest([ldap.to_wire(), backend.spec.extra_options, secret_versions(ctx, backend)])[:16]
     candidate = Candidate(backend, target, revision, replaces, settings=settings, is_removal=inputs.is_removal)
     return _with_edit(candidate, replaces, desired or project(backend, inputs), ctx.now())
 
@@ -127,13 +120,8 @@ def mounted_target(candidate: Candidate, mounted: MountedConfig) -> Target:
 def revision_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
     """Identify the spec and its Secrets by their versions."""
     meta = backend.metadata
-    versions = _secret_versions(ctx, backend)
+    versions = secret_versions(ctx, backend)
     return f"{meta.generation}-{content_hash({'versions': ' '.join([meta.uid, *versions]).encode()})[:8]}"
-
-
-def _secret_versions(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> list[str]:
-    secrets = [ctx.cache.get(SECRETS, Key(backend.metadata.namespace, name)) for name in secret_names(backend)]
-    return [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
 
 
 def _replaced_config(

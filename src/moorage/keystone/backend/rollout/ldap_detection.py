@@ -1,6 +1,6 @@
 """Decide when the probe's finding about disabled accounts replaces the one in a backend's status.
 
-Both controllers render from the status, so they produce the same file, also after a restart or during an outage.
+The file is rendered from the status, so it stays the same after a restart or during an outage.
 """
 
 from __future__ import annotations

@@ -4,22 +4,20 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, field, replace
-from datetime import datetime
 from functools import partial
 from typing import Final
 from urllib.parse import urlsplit
 
 from moorage.core.health import Check, Result
-from moorage.core.meta import Key
 from moorage.keystone.backend.clients.caches import shared_cache
 from moorage.keystone.backend.clients.ldap.connection import addresses_of
 from moorage.keystone.backend.clients.ldap.probe import PENDING, run_probe
 from moorage.keystone.backend.clients.ldap.result import LIST_TRUNCATED, Impact, ProbeResult
 from moorage.keystone.backend.clients.ldap.target import Target
-from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, KEYSTONES
+from moorage.keystone.backend.migrations import refused_bind
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.lockouts import Credential, Refusal
+from moorage.runtime.lockouts import Credential
 from moorage.runtime.probes import Probe
 
 DECLARED: Final = "Directory"
@@ -49,22 +47,14 @@ def max_age(ctx: ReconcileContext) -> float:
 
 
 async def result_of(
-    ctx: ReconcileContext,
-    backend: KeystoneIdentityBackend,
-    name: str,
-    target: Target,
-    revision: str,
-    *,
-    is_change: bool,
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, name: str, target: Target, revision: str
 ) -> ProbeResult:
-    """Wait briefly for a probe. With `is_change`, the Keystone waits for its result too."""
+    """Wait briefly for a probe."""
     subject = (KIND.resource, backend.key)
-    reference = backend.spec.keystone_ref
-    keystone = (EXTERNAL_KEYSTONES if reference.is_external else KEYSTONES, Key(backend.key.namespace, reference.name))
 
     target = await _resolved(ctx, target)
     account = (target.urls, target.user)
-    recorded = _recorded_refusal(backend, revision) if name == DECLARED else None
+    recorded = refused_bind(backend, revision, name) if name == DECLARED else None
     list_warning = _known_list_warning(ctx.probes.latest(subject, name), target) if name == DECLARED else ""
     limit = max_age(ctx) if name == DECLARED else min(_MOUNTED_SECONDS, max_age(ctx))
 
@@ -72,9 +62,8 @@ async def result_of(
         name,
         partial(_run, ctx, name, target, list_warning),
         # Any edit may start a trial in the workers of an existing cloud, so an earlier result does not count.
-        inputs=(target, revision if reference.is_external else ""),
+        inputs=(target, revision if backend.spec.keystone_ref.is_external else ""),
         credential=Credential(account, (target.password, target.start_tls), revision, recorded),
-        also_enqueues=(keystone,) if is_change else (),
         lifetime=partial(_lifetime, limit),
         timeout=None,
     )
@@ -130,17 +119,6 @@ def _details_of(check: Check) -> ProbeResult:
     if check.may_lock:  # an earlier process received it
         return ProbeResult("False", check.reason, check.message, Impact.REJECTED)
     return PENDING if check.result is Result.PENDING else ProbeResult("Unknown", check.reason, check.message)
-
-
-def _recorded_refusal(backend: KeystoneIdentityBackend, revision: str) -> Refusal | None:
-    """Release 0.5 and its CRDs keep a refused bind only in `status.directoryRejection`."""
-    stored = backend.status.directory_rejection
-    if stored is None or stored.revision != revision or not stored.retry_at:
-        return None
-
-    cause = Check(DECLARED, Result.FAILED, stored.reason, stored.message, may_lock=True)
-    retry_at = datetime.fromisoformat(stored.retry_at)
-    return Refusal(cause, stored.failed_binds or 1, retry_at, frozenset({stored.probe_at or ""}))
 
 
 async def _resolved(ctx: ReconcileContext, target: Target) -> Target:

@@ -12,13 +12,12 @@ from typing import Final, NamedTuple
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, combined, is_forced
 from moorage.core.health import PROBE_AT
+from moorage.keystone.backend.delivery.accepted import with_fields
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.compare.effects import Effect, enables_everyone
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, path_of
 from moorage.keystone.backend.settings.ldap.disabled_accounts import enabled_options, uses_enabled_defaults
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
-
-from .removals import with_fields
 
 _FOUND_BY_RECONCILE: Final = (causes.DIRECTORY_REJECTS, causes.TRIAL_FAILED, causes.UNUSABLE_SETTINGS)
 """The spec alone does not show these holds, so they are read from the status."""
@@ -81,7 +80,7 @@ def _stored_hold(backend: KeystoneIdentityBackend) -> HeldChange | None:
         return None
 
     held = combined(causes.stored_hold(backend, cause) for cause in _FOUND_BY_RECONCILE)
-    if held and is_forced(backend.metadata.annotations, held.revision, accepts_true=bool(held.revision)):
+    if held and is_forced(backend.metadata.annotations, held.revision):
         return None
     return held
 

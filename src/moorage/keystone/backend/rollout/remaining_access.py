@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.assignments import assignments_of
 from moorage.keystone.backend.settings.compare.effects import Effect, of_rules
@@ -16,7 +17,7 @@ from moorage.keystone.backend.settings.ldap.disabled_accounts import ENABLED_PRE
 from moorage.keystone.mapping.rules import keystone_rules, value_entries
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
-from .identity_gate import accepted_backend, gate, with_restored_rules
+from .identity_gate import gate, with_restored_rules
 from .removals import with_shorter_sessions, without_removed_clients
 
 _LIMITS: Final = ("user_filter", "group_filter", "query_scope", "group_ad_nesting", ENABLED_PREFIX)

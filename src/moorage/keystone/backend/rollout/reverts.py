@@ -11,11 +11,10 @@ from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.timestamps import format_timestamp
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, search_of
 from moorage.keystone.backend.settings.ldap.disabled_accounts import uses_enabled_defaults
 from moorage.keystone.types.backend import KeystoneIdentityBackend, ReplacedSearch, Spec
-
-from .identity_gate import accepted_backend
 
 _REVERT_WINDOW: Final = timedelta(days=1)
 

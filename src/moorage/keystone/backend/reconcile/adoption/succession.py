@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.core.urls import without_user
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.plan import TagDomain
 from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, State
-from moorage.keystone.backend.rollout.identity_gate import accepted_backend
 from moorage.keystone.backend.settings import causes, markers
 from moorage.keystone.backend.settings.compare.edits import id_attribute, id_sources
 from moorage.keystone.backend.settings.federation.sidecar import federated, provider_name

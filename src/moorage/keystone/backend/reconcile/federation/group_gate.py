@@ -11,9 +11,8 @@ from difflib import get_close_matches
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
+from moorage.keystone.backend.delivery.accepted import accepted_backend, with_fields
 from moorage.keystone.backend.reconcile.roles.record import recorded_groups
-from moorage.keystone.backend.rollout.identity_gate import accepted_backend
-from moorage.keystone.backend.rollout.removals import with_fields
 from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
 from moorage.keystone.mapping.references import references_in
 from moorage.keystone.mapping.rules import keystone_rules

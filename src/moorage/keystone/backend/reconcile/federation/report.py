@@ -18,6 +18,7 @@ from moorage.keystone.backend.reconcile.lifecycle.report_parts import (
     accepted_status,
     adoption_status,
     applied_status,
+    approval_status,
     config_condition,
     conflict_report,
     deletion_report,
@@ -85,6 +86,7 @@ def report(state: FederationState, outcome: Outcome) -> Report:
     status |= ownership_status(state)
     if not _awaits_removals(state):
         status |= accepted_status(state, in_effect=objects.is_true or _has_users(state))
+    status |= approval_status(state, status, approved=state.proposal, fallback=state.fallback)
 
     # Held rules, schemas and removals come last, because they delay nothing else.
     objects_result = evaluate(rules_for(state).objects, state) if objects.reason == CHANGE_HELD_BACK else None

@@ -13,10 +13,10 @@ from dataclasses import replace
 from moorage.core.edits import is_forced
 from moorage.keystone.backend.clients.ldap.connection import ConnectionFailed
 from moorage.keystone.backend.clients.ldap.estimate import excluded_users
+from moorage.keystone.backend.delivery.ldap_files import mounted_config
+from moorage.keystone.backend.delivery.observe_files import ldap_files
 from moorage.keystone.backend.reconcile.roles.protection import essential_users
 from moorage.keystone.backend.rollout.ldap_detection import detected, recorded
-from moorage.keystone.backend.rollout.ldap_files import mounted_config
-from moorage.keystone.backend.rollout.observe_files import ldap_files
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, section_of
 from moorage.keystone.backend.settings.ldap import api_config
 from moorage.keystone.backend.settings.ldap.disabled_accounts import (
@@ -40,7 +40,7 @@ async def with_disabled_accounts(ctx: ReconcileContext, state: DirectoryState) -
     if is_settled or state.terminating:
         return replace(state, disabled_accounts=found)
 
-    is_hold_forced = is_forced(backend.metadata.annotations, hold_revision(found), accepts_true=True)
+    is_hold_forced = is_forced(backend.metadata.annotations, hold_revision(found))
     found = found.model_copy(update={"would_exclude": None})
     if is_hold_forced or not uses_enabled_defaults(backend.spec.extra_options or {}):
         return replace(state, disabled_accounts=found)

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Waiting
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.state import BackendState, State
-from moorage.keystone.backend.rollout.identity_gate import accepted_backend
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.compare.fields import changed_fields
 from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend.delivery.mount import Mount
+from moorage.keystone.backend.delivery.unparseable import without_spec
 from moorage.keystone.backend.reconcile.state import ConflictingBackend
-from moorage.keystone.backend.rollout.delivery import Mount
-from moorage.keystone.backend.rollout.unparseable import without_spec
 from moorage.keystone.backend.settings.compare import conflicts
 from moorage.keystone.backend.settings.compare.precedence import precedence
 from moorage.keystone.backend.settings.reference import BY_KEYSTONE, keystone_id

@@ -7,9 +7,9 @@ from functools import partial
 
 from moorage.core.meta import Key
 from moorage.keystone.backend.clients.keystone.external import identity_of
+from moorage.keystone.backend.delivery import released_files
 from moorage.keystone.backend.reconcile import metrics
 from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, State
-from moorage.keystone.backend.rollout import released_files
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.external import API_READY, DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.kube.resources import SECRETS

@@ -15,14 +15,14 @@ from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
 from moorage.keystone.backend.clients.caches import tokens_of
 from moorage.keystone.backend.clients.keystone.admin_login import password_of, shared_login
+from moorage.keystone.backend.delivery.mount import Delivery
+from moorage.keystone.backend.delivery.observe_files import data_of, external_keystone, mount_of
+from moorage.keystone.backend.delivery.observe_pods import old_pods_remain
 from moorage.keystone.backend.reconcile import metrics
 from moorage.keystone.backend.reconcile.adoption.succession import with_claimed_domain
 from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, State, own_ids
 from moorage.keystone.backend.render import VARIANTS, project
-from moorage.keystone.backend.rollout.delivery import Delivery
 from moorage.keystone.backend.rollout.ldap_removals import Removal
-from moorage.keystone.backend.rollout.observe_files import data_of, external_keystone, mount_of
-from moorage.keystone.backend.rollout.observe_pods import old_pods_remain
 from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, keystone_key, keystone_type
 from moorage.keystone.backend.settings.render_inputs import Data, RenderInputs
 from moorage.keystone.types.backend import DOMAIN_READY, READY, KeystoneIdentityBackend

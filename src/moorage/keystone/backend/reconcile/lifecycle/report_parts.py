@@ -13,6 +13,8 @@ from moorage.core.conditions import Condition
 from moorage.core.edits import HeldChange
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
+from moorage.keystone.backend.delivery.accepted import record as record_of
+from moorage.keystone.backend.delivery.proposal import Proposal
 from moorage.keystone.backend.reconcile.roles.ownership import retention_note
 from moorage.keystone.backend.reconcile.rule import RuleResult
 from moorage.keystone.backend.reconcile.state import BackendState
@@ -118,13 +120,20 @@ def accepted_status(state: BackendState, *, in_effect: bool) -> JsonObject:
     if not in_effect and not state.holds_spec:
         return {}
 
-    record = identity_gate.with_replaced_conditions(identity_gate.record(state.served), state.served, state.declared)
+    record = identity_gate.with_replaced_conditions(record_of(state.served), state.served, state.declared)
     stored = state.served.status.accepted
     if stored and state.held_for(*causes.FAULTS) and record.settings == stored.settings:
         return {}  # so that a force-rollout annotation still applies once the fault is fixed
     if state.mount.outdated:
         record = identity_gate.with_served_provider(record, state.served)
     return {"accepted": record.model_dump(mode="json", by_alias=True, exclude_none=True)}
+
+
+def approval_status(state: BackendState, status: JsonObject, **proposals: Proposal | None) -> JsonObject:
+    """Build the fields that hand settings to the Keystone's controller. `status` has the other fields of this write."""
+    stored = state.declared.status.accepted
+    accepted = status.get("accepted") or (stored.to_wire() if stored else None)
+    return {name: proposal.to_status(accepted) if proposal else None for name, proposal in proposals.items()}
 
 
 def conflict_report(state: BackendState, condition_type: str, message: str) -> Report:

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
 from moorage.core.listing import join_limited
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.role_state import Entry
-from moorage.keystone.backend.rollout.identity_gate import accepted_backend
 from moorage.keystone.backend.settings.assignments import Assignment, assignments_of, differences
 from moorage.keystone.backend.settings.causes import SUSPECTED_TYPO
 

@@ -14,9 +14,9 @@ from typing import Final
 
 from moorage.core.edits import is_forced
 from moorage.keystone.backend.clients.ldap.estimate import estimate
+from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.ldap.state import DirectoryState
 from moorage.keystone.backend.reconcile.ldap.users import groups_of
-from moorage.keystone.backend.rollout.identity_gate import accepted_backend
 from moorage.keystone.backend.settings.compare.effects import Effect
 from moorage.keystone.backend.settings.compare.ldap_options import OptionsEdit, search_options, section_of
 from moorage.keystone.backend.settings.ldap.disabled_accounts import (

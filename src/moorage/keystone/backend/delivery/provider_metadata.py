@@ -1,7 +1,6 @@
 """Get a provider's metadata from the spec, from a Secret, or by fetching it in the background.
 
-The backend and Keystone controllers share one cache, so they render the same bytes. Both are enqueued when a fetch
-changes the result or the next one is due.
+The backend's controller starts the fetches. A Keystone's controller only reads their results.
 
 After a failed fetch, the last good document stays in use and is marked stale. After a restart, the mounted document is
 used until the first response. Expired metadata is refused, but only the process that fetched it knows its validUntil:
@@ -15,10 +14,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from moorage.core.health import PROBE_AT
 from moorage.core.meta import Key
 from moorage.http.ssrf import unusable
 from moorage.keystone.backend.clients.federation.metadata_cache import Source, cache_of
-from moorage.keystone.backend.clients.ldap.probe import PROBE_AT
 from moorage.keystone.backend.settings.oidc import metadata as metadata_oidc
 from moorage.keystone.backend.settings.oidc.variant import metadata_url
 from moorage.keystone.backend.settings.render_inputs import Data, Document, Fault
@@ -28,7 +27,7 @@ from moorage.keystone.types.federation import Oidc, Saml
 from moorage.openstack.types import SecretRef
 from moorage.runtime.context import ReconcileContext
 
-from .identity_gate import accepted_backend
+from .accepted import accepted_backend
 
 METADATA_KEY: Final = "idp-metadata.xml"
 """Data key of spec.saml.idpMetadata.secretRef."""
@@ -57,6 +56,17 @@ def lookup(
     found = replace(found, edited=edited, probe_at=(backend.metadata.annotations or {}).get(PROBE_AT, ""))
     keystone = Key(backend.metadata.namespace, backend.spec.keystone_ref.name)
     return cache_of(ctx.http).lookup(ctx, (backend.key, keystone), found, last_good)
+
+
+def known(
+    ctx: ReconcileContext,
+    backend: KeystoneIdentityBackend,
+    secrets: Mapping[str, Data | None],
+    last_good: bytes | None,
+) -> Document | Fault | None:
+    """Return the metadata as `lookup` last found it, without starting a fetch."""
+    found = source_of(backend, secrets, ctx.now())
+    return cache_of(ctx.http).peek(backend.key, found, last_good, ctx.now()) if isinstance(found, Source) else found
 
 
 def origin(backend: KeystoneIdentityBackend) -> tuple[object, ...]:

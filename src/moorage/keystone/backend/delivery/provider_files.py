@@ -13,7 +13,7 @@ from moorage.keystone.backend.settings.render_inputs import ServedFiles
 from moorage.keystone.backend.settings.saml.variant import IDP_METADATA, SP_CERTIFICATE, SP_KEY
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
-from .identity_gate import accepted_backend
+from .accepted import accepted_backend
 
 CA_BUNDLE_KEY: Final = "ca-bundle.pem"
 CA_FILE: Final = "oidc-ca-bundle.pem"

@@ -18,7 +18,7 @@ from moorage.keystone.backend.settings.compare.provider_defaults import to_recor
 from moorage.keystone.backend.settings.ldap.variant import conf_key
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 
-from .identity_gate import accepted_backend
+from .accepted import accepted_backend
 from .provider_files import served_by
 
 RELEASED: Final = "moorage.internal/released-backends"

@@ -1,11 +1,8 @@
-"""Read a backend's render inputs and mounted files from the caches.
-
-The backend and Keystone controllers both use this module, so they render the same bytes.
-"""
+"""Read a backend's Secrets and its files in effect from the caches."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
@@ -15,7 +12,7 @@ from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.render import VARIANTS, Projected, Projection, secret_names
 from moorage.keystone.backend.settings.federation.sidecar import data_key
 from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key
-from moorage.keystone.backend.settings.render_inputs import Data, Document, Fault, RenderInputs, ServedFiles
+from moorage.keystone.backend.settings.render_inputs import Data, RenderInputs, ServedFiles
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.external import KIND as EXTERNAL
@@ -24,10 +21,7 @@ from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import replaced, rolled_out
 
-from . import provider_metadata as documents
-from .delivery import Mount
-from .identity_gate import gate
-from .ldap_files import with_mounted_secrets
+from .mount import Mount
 from .provider_files import is_published, mounted_files, published_files
 
 VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
@@ -35,20 +29,21 @@ VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
 _NOTHING: Final = Mount(exists=False, carries=False, current=False, rolled_out=False)
 
 
-def read_inputs(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> RenderInputs:
-    """Read the inputs of the settings to serve, which are the accepted ones while an edit is held back."""
-    backend, _, removal = gate(backend)
+def live_inputs(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> RenderInputs:
+    """Read a backend's render inputs as they are now, except for a provider's metadata."""
     secrets = {name: data_of(ctx, backend.metadata.namespace, name) for name in secret_names(backend)}
-    if removal:  # the hold may be about a Secret
-        secrets = with_mounted_secrets(backend, secrets, ldap_files(ctx, backend) or {})
 
     if backend.spec.keystone_ref.is_external:
         keystone = external_keystone(ctx, backend)
-        base, spec = (keystone.public_base, keystone.spec) if keystone else ("", None)
-        return RenderInputs(secrets, base, _document(ctx, backend, secrets), external=spec, is_removal=bool(removal))
-    if backend.spec.type == "LDAP":
-        return RenderInputs(secrets, is_removal=bool(removal))
-    return RenderInputs(secrets, _base(ctx, backend), _document(ctx, backend, secrets))
+        return (
+            RenderInputs(secrets, keystone.public_base, external=keystone.spec) if keystone else RenderInputs(secrets)
+        )
+    return RenderInputs(secrets) if backend.spec.type == "LDAP" else RenderInputs(secrets, _base(ctx, backend))
+
+
+def secret_versions(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> list[str]:
+    secrets = [ctx.cache.get(SECRETS, Key(backend.metadata.namespace, name)) for name in secret_names(backend)]
+    return [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
 
 
 def external_keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> ExternalKeystone | None:
@@ -78,21 +73,6 @@ def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
     """Return the public URL without `/v3`, or "" if the Keystone does not exist."""
     obj = ctx.cache.get(KEYSTONE.resource, Key(backend.metadata.namespace, backend.spec.keystone_ref.name))
     return "" if obj is None else KEYSTONE.parse(obj).served_base
-
-
-def _document(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None]
-) -> Document | Fault | None:
-    if backend.metadata.deletion_timestamp:
-        documents.forget(ctx, backend.key)
-        return None
-    return documents.lookup(ctx, backend, secrets, _last_good(ctx, backend))
-
-
-def _last_good(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bytes | None:
-    """Return the mounted document, which is used after a restart until the first fetch completes."""
-    served = served_files(ctx, backend)
-    return served.document if served else None
 
 
 def served_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> ServedFiles | None:

@@ -1,0 +1,1 @@
+"""Read which settings are approved and which files are in effect. Nothing here judges an edit."""
