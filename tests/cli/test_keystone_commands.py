@@ -18,7 +18,7 @@ from tests.keystone.external import federated as external
 from moorage.app.jobs.manage import manage_job
 from moorage.app.systems import KINDS
 from moorage.keystone.service.federation.pods import Sidecar, federated
-from moorage.keystone.service.pods import Mounts, api_template, job_template
+from moorage.keystone.service.pods.templates import Mounts, api_template, job_template
 from moorage.keystone.types.service import Keystone
 from moorage.kube import resources
 

@@ -9,7 +9,7 @@ from tests.keystone.service import given
 from tests.real import keystone as real
 from tests.real.login import DEFAULT_DOMAIN, login_body
 
-from moorage.keystone.service.conf import ConfigInputs, sections
+from moorage.keystone.service.config.conf import ConfigInputs, sections
 from moorage.keystone.service.federation.httpd import httpd_conf
 from moorage.keystone.service.federation.pods import BASE
 from moorage.keystone.types.service import PROFILE

@@ -25,7 +25,7 @@ from tests.keystone.external.federated import ISSUER
 
 from moorage.app.export.current.files import MAX_CHARACTERS
 from moorage.app.export.reasons import Reason
-from moorage.keystone.service.conf import DEFAULT_METHODS
+from moorage.keystone.service.config.conf import DEFAULT_METHODS
 
 KOLLA = "kolla-ansible"
 OSA = "openstack-ansible"

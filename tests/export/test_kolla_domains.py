@@ -11,7 +11,7 @@ from moorage.app.export.current.read import read_any_tool
 from moorage.app.export.run import export_files
 from moorage.app.plan import other_writers
 from moorage.app.plan.resources import Resources, created
-from moorage.keystone.service.conf import DEFAULT_METHODS
+from moorage.keystone.service.config.conf import DEFAULT_METHODS
 
 OWN_FILE = "config/keystone/domains/keystone.planetexpress.conf"
 

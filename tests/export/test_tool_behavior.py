@@ -5,7 +5,7 @@ from oslo_config import cfg
 from tests.export.deployments import export_into, write
 from tests.export.manifests import METHODS, cloud, export, helm_mounts, ldap, nfs, oidc, rbd
 
-from moorage.keystone.service.conf import DEFAULT_METHODS
+from moorage.keystone.service.config.conf import DEFAULT_METHODS
 
 OSA = "openstack-ansible"
 MONITOR_GROUPS = ["ceph-mon_hosts", "ceph_mon_hosts", "az1_ceph_mon_hosts"]

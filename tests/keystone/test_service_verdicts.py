@@ -16,8 +16,8 @@ from moorage.core.health import Result, health_of
 from moorage.core.meta import Key
 from moorage.core.published import PUBLISHED
 from moorage.http.sessions import Sessions
-from moorage.keystone.service import checks
-from moorage.keystone.service.probed_settings import url_probe
+from moorage.keystone.service.health import checks
+from moorage.keystone.service.holds.probed_settings import url_probe
 from moorage.keystone.types.service import KIND
 from moorage.kube.resources import DEPLOYMENTS, JOBS
 from moorage.openstack.identity.client import Tokens

@@ -20,13 +20,14 @@ from tests.waiting import until
 import moorage
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.addresses import PORT
-from moorage.keystone.service import manifests, pods
 from moorage.keystone.service.federation import draining
 from moorage.keystone.service.federation.httpd import httpd_conf
 from moorage.keystone.service.federation.pods import PORT as SIDECAR
 from moorage.keystone.service.federation.pods import Sidecar, federated
 from moorage.keystone.service.federation.projection import CONFIG_VOLUME, METADATA_VOLUME, Mount
 from moorage.keystone.service.federation.proxy import SOCKET
+from moorage.keystone.service.pods import manifests
+from moorage.keystone.service.pods import templates as pods
 from moorage.keystone.types.service import PROFILE
 from moorage.kube.resources import DEPLOYMENTS, EVENTS, PODS, SECRETS, SERVICES
 from moorage.node import Recipe

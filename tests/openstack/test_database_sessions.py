@@ -8,7 +8,7 @@ from tests.keystone.service import given
 
 from moorage.cinder.service import conf as cinder_conf
 from moorage.cinder.types import service as cinder_types
-from moorage.keystone.service import conf as keystone_conf
+from moorage.keystone.service.config import conf as keystone_conf
 from moorage.keystone.types import service as keystone_types
 from moorage.openstack.database_sessions import RECYCLE_SECONDS, init_command
 from moorage.render.ini import read_ini

@@ -9,7 +9,7 @@ from tests.openstack.rendered_examples import linted
 from moorage.app.offline.lint import lint_manifests
 from moorage.cinder.service import conf as cinder_conf
 from moorage.cinder.types.service import KIND as CINDER
-from moorage.keystone.service import conf as keystone_conf
+from moorage.keystone.service.config import conf as keystone_conf
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.policy import can_parse
 from moorage.render.ini import read_ini

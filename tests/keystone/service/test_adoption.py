@@ -12,7 +12,8 @@ from tests.keystone.service.harness import api_server, keystone_harness
 from moorage.core.edits import held_change_of
 from moorage.core.meta import Key, owner_reference, ref_of
 from moorage.core.secret_data import secret_data
-from moorage.keystone.service import admission, manifests
+from moorage.keystone.service import admission
+from moorage.keystone.service.pods import manifests
 from moorage.keystone.types.service import KIND
 from moorage.openstack.adoption.job import CONSENT, NEEDS_CONSENT
 from moorage.openstack.kinds import DEPLOYMENT, JOB, POD, SECRET

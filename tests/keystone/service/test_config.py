@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from oslo_config import cfg
 from tests.keystone.service import given
 
-from moorage.keystone.service.catalogue import misspelt_options, unknown_options
-from moorage.keystone.service.conf import ConfigInputs, config_files, overridden, owned, sections
+from moorage.keystone.service.config.catalogue import misspelt_options, unknown_options
+from moorage.keystone.service.config.conf import ConfigInputs, config_files, overridden, owned, sections
 from moorage.keystone.service.federation.options import FederationConfig
 from moorage.openstack.oslo import ConfigFault
 

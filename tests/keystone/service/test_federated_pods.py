@@ -9,7 +9,7 @@ import pytest
 from tests.keystone.service import federated, given
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.service import manifests
+from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.render import desired_state, workload
 from moorage.openstack import workloads
 from moorage.openstack.pods import SECURITY_CONTEXT

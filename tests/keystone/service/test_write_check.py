@@ -10,7 +10,7 @@ from tests.keystone.service import given
 from tests.real.prepared_apiserver import prepared_apiserver
 
 from moorage.core.health import Result, health_of, pending
-from moorage.keystone.service.write_check import RECOVERY_TIME, write_probe
+from moorage.keystone.service.health.write_check import RECOVERY_TIME, write_probe
 from moorage.keystone.types.service import KIND
 from moorage.openstack.identity.errors import Forbidden, NotConnected, NotFound, ServerFailed, Unreachable
 from moorage.runtime.probes import Prober

@@ -10,7 +10,7 @@ from moorage.app.connection.cluster import label_of, moorage_kinds
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of, text_at, value_at
 from moorage.delegation.controller.deletion import describe_deletion
 from moorage.keystone.backend.reconcile.adoption.preview import declared_deletion_effects, deletion_effects
-from moorage.keystone.service.retention import RETAINED, corrections, retention_of
+from moorage.keystone.service.keys.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
 from moorage.kube.resources import (

@@ -17,15 +17,15 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import ControllerSpec
 
+from .adoption.takeover import FINALIZERS
 from .apply import apply
 from .decide import decide
 from .keys.backup import protect_backups
+from .keys.retention import corrections, retention_of
 from .observe import BACKENDS_OF, INDICES, WATCHES, observe
 from .plan import Plan
 from .report import report
-from .retention import corrections, retention_of
 from .state import KeystoneState
-from .takeover import FINALIZERS
 
 _PRUNING: Final = PruningGuard(PROFILE.common_labels, (PVC, SECRET))
 

@@ -23,13 +23,13 @@ from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
 
-from .backend_fault import backend_fault
-from .cache_replicas import NOT_SHARED
-from .catalogue import unknown_options
+from .backends.backend_fault import backend_fault
+from .config.catalogue import unknown_options
+from .connections.cache_replicas import NOT_SHARED
 from .decide import GROUPS, MAX_LISTED
-from .held import held_change
+from .holds.held import held_change
+from .holds.probed_settings import PROBED_SETTINGS
 from .keys.lost import CREDENTIAL_KEYS_LOST
-from .probed_settings import PROBED_SETTINGS
 from .state import KeystoneState
 from .upgrade import decide as upgrade
 from .upgrade import progress as upgrade_progress

@@ -65,10 +65,12 @@ class HoldHarness:
         if ctx is None:
             async with self.operator() as restarted:
                 return await self.reconcile(restarted)
-        await reconcile_until_stable(build_controller(), ctx, self.cluster.key)
-        while await self.cluster.node(ctx):
+
+        for _turn in ("request a Job", "approve the edit", "report the rollout"):
             await reconcile_until_stable(build_controller(), ctx, self.cluster.key)
-        await reconcile_until_stable(CONTROLLER, ctx, KEY, events=self.cluster.events)
+            while await self.cluster.node(ctx):
+                await reconcile_until_stable(build_controller(), ctx, self.cluster.key)
+            await reconcile_until_stable(CONTROLLER, ctx, KEY, events=self.cluster.events)
         return conditions(await self.backend())
 
     async def add(self, name: str, secret: str = "bind") -> None:

@@ -11,7 +11,7 @@ from moorage.app.resources.held import held_change
 from moorage.core.meta import Key
 from moorage.keystone.backend.admission import _edit_warnings
 from moorage.keystone.backend.rollout.identity_gate import gate
-from moorage.keystone.service.conf import ConfigInputs, config_files, overridden
+from moorage.keystone.service.config.conf import ConfigInputs, config_files, overridden
 from moorage.keystone.types.backend import FORCE_ROLLOUT, KIND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT

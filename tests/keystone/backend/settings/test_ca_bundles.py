@@ -11,7 +11,7 @@ from tests.keystone.service.attached_backends import SETTINGS, backend, exclusio
 from tests.real.certificates import Authority
 
 from moorage.keystone.backend.settings.ca_bundles import UnusableBundle, certificates, readable
-from moorage.keystone.service.backends import AttachedBackend
+from moorage.keystone.service.backends.attached import AttachedBackend
 from moorage.keystone.service.federation.projection import project_all
 
 ONE, OTHER = Authority("one").pem, Authority("other").pem

@@ -7,7 +7,7 @@ from pathlib import PurePath
 from typing import Final
 
 from moorage.cinder.ceph import keyring_name
-from moorage.keystone.service.conf import DEFAULT_METHODS
+from moorage.keystone.service.config.conf import DEFAULT_METHODS
 
 from . import kolla_federation
 from .deployment import Deployment, Section

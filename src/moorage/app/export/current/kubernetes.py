@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from moorage.cinder.ceph import keyring_name
-from moorage.keystone.service.conf import DEFAULT_METHODS
+from moorage.keystone.service.config.conf import DEFAULT_METHODS
 
 from . import files
 from .deployment import Deployment, Mount, Section

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from moorage.core.errors import InputError
-from moorage.keystone.service.conf import DEFAULT_METHODS
+from moorage.keystone.service.config.conf import DEFAULT_METHODS
 
 from . import ansible, files, inventory, kolla, kubernetes, oidc_metadata
 from .deployment import Deployment

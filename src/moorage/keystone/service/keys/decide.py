@@ -18,8 +18,8 @@ from moorage.core import cron
 from moorage.core.meta import JsonObject, annotations_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.service.manifests import credential_migrate
 from moorage.keystone.service.plan import CommitKeys, GenerateKeys, Plan, StageKeys, Step, Warn
+from moorage.keystone.service.pods.manifests import credential_migrate
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import KeyRepository, KeystoneSpec
 from moorage.openstack.jobs import JobReasons, input_hash, job_state

@@ -9,8 +9,9 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, is_terminating, status_of
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.service import connections, manifests
+from moorage.keystone.service.connections import trials as connections
 from moorage.keystone.service.plan import Plan
+from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.jobs import JobReasons
 from moorage.openstack.kinds import DEPLOYMENT, JOB

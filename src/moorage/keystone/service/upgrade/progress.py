@@ -10,7 +10,7 @@ from typing import Final, Literal
 
 from moorage.core.meta import JsonObject, ResourceType, is_terminating
 from moorage.keystone.addresses import SAML_SUFFIX
-from moorage.keystone.service import manifests
+from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack.jobs import input_hash, job_state

@@ -8,6 +8,14 @@ from typing import Final
 
 from moorage.core.edits import HeldChange, held_edits, is_forced, revision_of
 from moorage.core.meta import JsonObject
+from moorage.keystone.service.connections.cache import cache_files
+from moorage.keystone.service.federation.options import (
+    CALLBACK_FILE,
+    CALLBACK_PAGE,
+    FederationConfig,
+    trusted_dashboard,
+)
+from moorage.keystone.service.holds.edits import identity_edits
 from moorage.keystone.types.service import KIND, PROFILE, Keystone
 from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_parameters, is_mysql
 from moorage.openstack.lost_lines import Kept, Lines, lost_lines
@@ -30,10 +38,7 @@ from moorage.openstack.oslo import (
 from moorage.openstack.types import Logging, Middleware
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
 
-from .cache import cache_files
 from .catalogue import option_types
-from .edits import identity_edits
-from .federation.options import CALLBACK_FILE, CALLBACK_PAGE, FederationConfig, trusted_dashboard
 
 CONFIG_DIR: Final = PROFILE.config_dir
 FERNET_KEYS: Final = "/etc/keystone/fernet-keys"

@@ -8,15 +8,16 @@ from moorage.core.conditions import Condition, find
 from moorage.core.edits import HeldChange, combined
 from moorage.core.health import PROBE_PENDING
 from moorage.core.secret_data import SecretFault
+from moorage.keystone.service.connections import trials as connections
+from moorage.keystone.service.decide import endpoint_fault, held_network
+from moorage.keystone.service.keys import lost
+from moorage.keystone.service.state import KeystoneState
+from moorage.keystone.service.upgrade import progress as upgrade
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.adoption.decide import objection
 from moorage.openstack.kinds import DEPLOYMENT
 
-from . import connections, invariants
-from .decide import endpoint_fault, held_network
-from .keys import lost
-from .state import KeystoneState
-from .upgrade import progress as upgrade
+from . import invariants
 
 
 def held_change(state: KeystoneState, reported: Sequence[Condition]) -> HeldChange | None:

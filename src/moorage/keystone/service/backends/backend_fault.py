@@ -9,10 +9,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.health import Verdict
+from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.service import MAX_CAUSE_LENGTH
-
-from .state import KeystoneState
 
 LASTING_REASONS: Final = ("ChangeHeldBack", "DefaultDomainRefused", "DomainAlreadyExists", "DomainHasUsers")
 """The reasons that keep a backend from being projected until a user acts."""

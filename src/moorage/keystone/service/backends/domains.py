@@ -16,7 +16,7 @@ from moorage.keystone.backend.settings.ca_bundles import readable, trusted_inter
 from moorage.keystone.backend.settings.ldap.trust import trust_conflict, uses_system_cas, uses_tls, verifies_certificate
 from moorage.keystone.backend.settings.ldap.variant import CA_SUFFIX
 
-from .backends import AttachedBackend, ExcludedBackend, collisions, ranked
+from .attached import AttachedBackend, ExcludedBackend, collisions, ranked
 
 CA_BUNDLE_KEY: Final = "authorities.pem"
 """Data key of the combined CA bundle. It cannot clash with a domain's files."""

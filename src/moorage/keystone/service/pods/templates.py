@@ -10,6 +10,9 @@ from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.settings.ldap.trust import SYSTEM_CA_DIR
+from moorage.keystone.service.backends.domains import CA_BUNDLE_KEY
+from moorage.keystone.service.config.conf import CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
+from moorage.keystone.service.connections.cache import cache_env, cache_volumes, manage_program
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack.pods import (
     TMP,
@@ -20,10 +23,6 @@ from moorage.openstack.pods import (
     manage_template,
     secret_volume,
 )
-
-from .cache import cache_env, cache_volumes, manage_program
-from .conf import CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
-from .domains import CA_BUNDLE_KEY
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from pydantic import ValidationError
 
 from moorage.core.edits import held_warnings
 from moorage.core.meta import JsonObject
+from moorage.keystone.service.holds.edits import identity_edits, risky_edits
 from moorage.keystone.types.service import KIND, Keystone
 from moorage.openstack.lost_lines import Lines, lost_lines
 from moorage.openstack.option_lists import dropped_entries
@@ -19,7 +20,6 @@ from moorage.schema.fielderror import FieldError, forbidden
 
 from .catalogue import option_types
 from .conf import declared_options, own_lists
-from .edits import identity_edits, risky_edits
 
 
 def check(keystone: Keystone, old: JsonObject | None) -> Iterator[FieldError | str]:
@@ -92,9 +92,7 @@ def _check_default_directory(keystone: Keystone, config: Mapping[str, Mapping[st
     """Check a directory that extraConfig attaches without a backend."""
     if config.get("identity", {}).get("driver") != "ldap":
         return
-    from moorage.keystone.backend.settings.compare.advisories import (
-        enabled_flag_warning,  # defers loading the backend models
-    )
+    from moorage.keystone.backend.settings.compare.advisories import enabled_flag_warning
 
     tag = keystone.spec.image.tag or ""
     if why := enabled_flag_warning(config.get("ldap", {}), keystone.metadata.name, tag):

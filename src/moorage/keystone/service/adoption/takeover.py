@@ -7,15 +7,14 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, annotations_of, is_terminating
 from moorage.keystone.addresses import PORT
+from moorage.keystone.service.federation import pods as federated_pods
+from moorage.keystone.service.plan import Action
+from moorage.keystone.service.pods import old_pods
+from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import CRON_JOB, DEPLOYMENT, SERVICE
 from moorage.runtime.children import Ensure, Remove, TakeOver
 from moorage.runtime.drift import APPLIED
 from moorage.runtime.projection import rolled_out
-
-from . import old_pods
-from .federation import pods as federated_pods
-from .plan import Action
-from .state import KeystoneState
 
 FINALIZERS: Final = ("keystone.openstack.c5c3.io/finalizer", "keystone.openstack.c5c3.io/openbao-finalizer")
 ROTATION_JOBS: Final = ("-fernet-rotate", "-credential-rotate", "-admin-password-rotate")

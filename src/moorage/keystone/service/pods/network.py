@@ -11,11 +11,10 @@ from urllib.parse import urlsplit
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
 from moorage.keystone.backend.settings.render_inputs import Document
+from moorage.keystone.service.backends.attached import AttachedBackend
+from moorage.keystone.service.federation import pods as federated_pods
 from moorage.keystone.types.service import Keystone
 from moorage.openstack import workloads
-
-from .backends import AttachedBackend
-from .federation import pods as federated_pods
 
 _LDAP_PORTS: Final = {"ldap": 389, "ldaps": 636}
 

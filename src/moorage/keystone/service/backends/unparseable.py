@@ -16,15 +16,8 @@ from moorage.keystone.backend.delivery.ldap_files import mounted_config
 from moorage.keystone.backend.delivery.observe_files import data_of, mounted_secret
 from moorage.keystone.backend.delivery.unparseable import without_spec
 from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key
-from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_READY, Domain, KeystoneRef, Spec
-from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
-from moorage.render.ini import read_ini
-from moorage.runtime.context import ReconcileContext
-from moorage.runtime.parsing import describe
-
-from .backends import AttachedBackend
-from .federation.options import FederationConfig
-from .federation.projection import (
+from moorage.keystone.service.federation.options import FederationConfig
+from moorage.keystone.service.federation.projection import (
     BASE_KEY,
     CONFIG_VOLUME,
     MELLON_VOLUME,
@@ -33,7 +26,14 @@ from .federation.projection import (
     Mount,
     digest_key,
 )
-from .render import Inputs
+from moorage.keystone.service.render import Inputs
+from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_READY, Domain, KeystoneRef, Spec
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
+from moorage.render.ini import read_ini
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.parsing import describe
+
+from .attached import AttachedBackend
 
 
 class _NotRecoverable(Exception):

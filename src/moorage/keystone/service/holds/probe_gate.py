@@ -8,12 +8,12 @@ from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
 from moorage.core.gate import Decision, decide
 from moorage.core.health import PROBE_PENDING
+from moorage.keystone.service.render import Inputs
 from moorage.keystone.types.service import KIND, Keystone
 from moorage.runtime.context import ReconcileContext
 from moorage.schema.status import stored_rejection
 
 from .probed_settings import PROBED_SETTINGS, ProbedSetting, Values
-from .render import Inputs
 
 
 async def with_probed_settings(ctx: ReconcileContext, inputs: Inputs) -> Inputs:

@@ -15,6 +15,14 @@ from moorage.core.meta import JsonObject, status_of, text_at, value_at
 from moorage.http.errors import HttpError
 from moorage.keystone.backend.clients.caches import tokens_of
 from moorage.keystone.backend.clients.keystone.admin_login import password_of, shared_login
+from moorage.keystone.service import metrics
+from moorage.keystone.service.config.conf import declared_options
+from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
+from moorage.keystone.service.holds.probed_settings import url_probe
+from moorage.keystone.service.keys.repository import version_of
+from moorage.keystone.service.pods.manifests import bootstrap
+from moorage.keystone.service.state import KeystoneState
+from moorage.keystone.service.upgrade.progress import owned
 from moorage.keystone.types.service import KIND, AdminLogin, Keystone
 from moorage.openstack.database import database_name
 from moorage.openstack.database_sessions import is_mysql
@@ -39,14 +47,6 @@ from moorage.runtime.failures.pod_failures import SERVING
 from moorage.runtime.probes import Probe
 from moorage.runtime.projection import rolled_out
 
-from . import metrics
-from .conf import declared_options
-from .federation.proxy import HEALTH_CHECK_PATH
-from .keys.repository import version_of
-from .manifests import bootstrap
-from .probed_settings import url_probe
-from .state import KeystoneState
-from .upgrade.progress import owned
 from .write_check import WRITES, write_probe
 
 API: Final = "API"

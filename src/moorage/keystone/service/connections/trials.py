@@ -7,6 +7,10 @@ from dataclasses import replace
 from moorage.core.edits import HeldChange, combined
 from moorage.core.meta import JsonObject, value_at
 from moorage.core.outcome import Stalled, Waiting
+from moorage.keystone.service.adoption import database as adoption
+from moorage.keystone.service.plan import Plan
+from moorage.keystone.service.render import Inputs
+from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.rules import feature_problem
 from moorage.openstack.trial import cache, database
@@ -16,11 +20,7 @@ from moorage.openstack.trial.job import TrialCommand, script
 from moorage.render.ini import read_ini
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
-from . import adoption
 from .cache_replicas import NOT_SHARED, several_replicas
-from .plan import Plan
-from .render import Inputs
-from .state import KeystoneState
 
 
 def with_served_database(inputs: Inputs, trial: Trial) -> Inputs:

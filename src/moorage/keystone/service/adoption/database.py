@@ -9,6 +9,10 @@ from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret import SecretText
+from moorage.keystone.service.config.conf import CREDENTIAL_KEYS
+from moorage.keystone.service.keys.repository import version_of
+from moorage.keystone.service.plan import Plan
+from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.adoption.decide import DatabaseCheck
 from moorage.openstack.adoption.job import CONSENT, SUFFIX, check_job
 from moorage.openstack.kinds import SECRET
@@ -17,11 +21,6 @@ from moorage.openstack.profile import ServiceInstance
 from moorage.openstack.trial.connection import Connection
 from moorage.openstack.trial.database import url_of
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
-
-from .conf import CREDENTIAL_KEYS
-from .keys.repository import version_of
-from .plan import Plan
-from .state import KeystoneState
 
 
 def database_check(state: KeystoneState) -> DatabaseCheck:

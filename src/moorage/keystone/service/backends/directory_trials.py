@@ -19,6 +19,8 @@ from moorage.keystone.backend.delivery.trial_request import (
     request_in,
     result_in,
 )
+from moorage.keystone.service.plan import Action, Plan, StoreResult
+from moorage.keystone.service.state import KeystoneState
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.openstack.scripts.access_change import AccessChange
@@ -29,9 +31,6 @@ from moorage.openstack.trial.run import Run, leftover
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 from moorage.runtime.spec import Index
-
-from .plan import Action, Plan, StoreResult
-from .state import KeystoneState
 
 MAX_JOBS: Final = 4
 """One edit of a shared Secret changes many backends."""

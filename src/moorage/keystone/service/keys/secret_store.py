@@ -15,6 +15,8 @@ from moorage.core.meta import JsonObject, annotations_of, key_of, owners_of
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.secret_data import secret_bytes
 from moorage.core.timestamps import format_timestamp
+from moorage.keystone.service.plan import Plan, RotatePassword
+from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.feature import POLL, Feature
 from moorage.openstack.external.kinds import PUSH_SECRET
@@ -24,9 +26,7 @@ from moorage.openstack.types import SecretStoreRef
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
-from .keys.repository import version_of
-from .plan import Plan, RotatePassword
-from .state import KeystoneState
+from .repository import version_of
 
 NEXT_PASSWORD: Final = "-admin-password-next"  # noqa: S105 - a name suffix
 ROTATED_AT: Final = "cobaltcore.c5c3.io/rotation-completed-at"

@@ -7,6 +7,9 @@ from __future__ import annotations
 
 from moorage.core.outcome import Waiting
 from moorage.keystone.addresses import SAML_SUFFIX
+from moorage.keystone.service.plan import Plan
+from moorage.keystone.service.pods import old_pods
+from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
 from moorage.render.bundle import Bundle
 from moorage.render.ini import read_ini
@@ -14,10 +17,7 @@ from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 from moorage.runtime.projection import rolled_out
 
-from . import old_pods
 from .cache import PAUSE_SUFFIX
-from .plan import Plan
-from .state import KeystoneState
 
 
 def pause(state: KeystoneState) -> Satisfied | Plan:

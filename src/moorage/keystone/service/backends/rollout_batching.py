@@ -12,10 +12,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
+from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.kinds import DEPLOYMENT
 
-from .backends import AttachedBackend
-from .state import KeystoneState
+from .attached import AttachedBackend
 
 NEW_BACKEND_SECONDS: Final = 10.0
 """A skipped backend younger than this is expected to become ready by itself."""

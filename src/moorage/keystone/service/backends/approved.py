@@ -18,7 +18,7 @@ from moorage.keystone.backend.settings.saml.variant import pair_secret
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 
-from .backends import AttachedBackend, ExcludedBackend
+from .attached import AttachedBackend, ExcludedBackend
 
 Exclusions: TypeAlias = Callable[[Sequence[AttachedBackend]], Iterable[ExcludedBackend]]
 """Projects backends together, and returns those that are left out."""

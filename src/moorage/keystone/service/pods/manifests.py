@@ -6,14 +6,14 @@ from typing import Final, Literal
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
+from moorage.keystone.service.connections.sqlite_lock import with_write_lock
+from moorage.keystone.service.federation import pods as federated_pods
+from moorage.keystone.service.federation.sp_metadata import SpMetadata
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack import jobs, workloads
 from moorage.openstack.database import database_identity
 
-from . import pods
-from .federation import pods as federated_pods
-from .federation.sp_metadata import SpMetadata
-from .sqlite_lock import with_write_lock
+from . import templates as pods
 
 BASE_LABEL: Final = "cobaltcore.c5c3.io/config-base"
 

@@ -1,0 +1,1 @@
+"""Deliver the approved settings of a Keystone's identity backends."""

@@ -1,0 +1,1 @@
+"""Render and check Keystone's configuration files."""

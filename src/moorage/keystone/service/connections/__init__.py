@@ -1,0 +1,1 @@
+"""Connect a Keystone to its database and cache, and test changes of them."""

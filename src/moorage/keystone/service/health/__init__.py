@@ -1,0 +1,1 @@
+"""Check whether a running Keystone works."""

@@ -1,0 +1,1 @@
+"""Hold back the edits of a Keystone that would harm its users."""
