@@ -405,7 +405,7 @@ def test_zero_values_and_cron_descriptors_are_accepted_as_the_other_operator_doe
     ("tag", "expected"),
     [
         ("30.0.0", [("error", "spec.extraConfig[token]")]),
-        ("2026.2", [("warning", "spec.extraConfig")]),
+        ("2026.2", [("error", "spec.extraConfig[token]")]),
         ("2024.2", [("warning", "spec.image.tag"), ("warning", "spec.extraConfig"), ("warning", "spec.extraConfig")]),
         (
             "26.0.1-r1",

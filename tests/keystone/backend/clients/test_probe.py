@@ -231,9 +231,7 @@ class Probes:
     async def lookup(self, target, now):
         self.ctx.clock = now
         with patch.object(directory, "probe", self.work):
-            return await ldap_probing.result_of(
-                self.ctx, KIND.parse(self.obj), ldap_probing.DECLARED, target, "1", is_change=False
-            )
+            return await ldap_probing.result_of(self.ctx, KIND.parse(self.obj), ldap_probing.DECLARED, target, "1")
 
 
 class ScriptedProbe:

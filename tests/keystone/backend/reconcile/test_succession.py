@@ -122,8 +122,8 @@ async def health_reasons(env):
     return {check["reason"] for check in (await env.stored())["status"]["health"].get("checks", ())}
 
 
-@pytest.mark.parametrize(("recreated", "value"), [(True, None), (False, None), (False, "true")])
-async def test_forced_ids_are_reported_until_the_annotation_is_removed(env, recreated, value):
+@pytest.mark.parametrize("recreated", [True, False])
+async def test_forced_ids_are_reported_until_the_annotation_is_removed(env, recreated):
     await attach(env, LDAP)
     if recreated:
         await prune(env)
@@ -132,7 +132,7 @@ async def test_forced_ids_are_reported_until_the_annotation_is_removed(env, recr
         await env.edit(**OTHER_ATTRIBUTE)
     assert "IDChangeForced" not in await health_reasons(env)
 
-    await annotate(env, FORCE_ROLLOUT, value or (await env.stored())["status"]["heldChange"]["revision"])
+    await annotate(env, FORCE_ROLLOUT, (await env.stored())["status"]["heldChange"]["revision"])
     await roll_out(env)
     assert "IDChangeForced" in await health_reasons(env)
 

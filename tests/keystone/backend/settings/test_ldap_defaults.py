@@ -200,8 +200,8 @@ def test_starttls_that_nobody_wrote_must_pass_its_test():
     assert not OptionsEdit(section_of(implied), section_of(implied), implied).must_pass
 
 
-def edited(old, new, **record):
-    accepted = record(KIND.parse(old)).to_wire() | record
+def edited(old, new, **recorded):
+    accepted = record(KIND.parse(old)).to_wire() | recorded
     return identity_gate.gate(KIND.parse(new | {"status": {"accepted": accepted}}))
 
 

@@ -133,7 +133,9 @@ def approval_status(state: BackendState, status: JsonObject, **proposals: Propos
     """Build the fields that hand settings to the Keystone's controller. `status` has the other fields of this write."""
     stored = state.declared.status.accepted
     accepted = status.get("accepted") or (stored.to_wire() if stored else None)
-    return {name: proposal.to_status(accepted) if proposal else None for name, proposal in proposals.items()}
+
+    ended = {name: None for name in proposals if getattr(state.declared.status, name)}
+    return ended | {name: proposal.to_status(accepted) for name, proposal in proposals.items() if proposal}
 
 
 def conflict_report(state: BackendState, condition_type: str, message: str) -> Report:

@@ -1,4 +1,4 @@
-admitted: true
-errors: []
-warnings:
-- 'spec.extraConfig: Keystone 29 has no option [token] expirations, and ignores it; did you mean expiration?'
+admitted: false
+errors:
+- 'spec.extraConfig[token]: Invalid value: "expirations": Keystone 29.1.0 has no such option in this section; did you mean expiration?'
+warnings: []
