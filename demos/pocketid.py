@@ -31,7 +31,8 @@ from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
-from moorage.pocketid.rest.client import PocketID, Server
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.requests import Server
 from moorage.runtime.manifests import files as manifest_files
 
 ROOT = Path(__file__).resolve().parent.parent

@@ -33,7 +33,9 @@ from moorage.http.client import Calls
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.pocketid.rest.client import Access, Claim, Permission, PocketID, Server
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.models import Access, Claim, Permission
+from moorage.pocketid.rest.requests import Server
 
 NAMESPACE = "pocket-id"
 WIKI_SECRET, SCIM_TOKEN = "wiki-secret-in-use-0123", "scim-token-0123456789"

@@ -18,7 +18,8 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import PODS
-from moorage.node import Node, NodeOptions
+from moorage.node.node import Node
+from moorage.node.options import NodeOptions
 
 PYTHON = "/usr/bin/python3"
 QUICK = NodeOptions(restart_backoff=Backoff(base=0.05, cap=0.2, jitter=0.0), job_backoff=0.05)

@@ -15,7 +15,7 @@ from tests.real.login import DEFAULT_DOMAIN, login_body
 import moorage
 from moorage.core.meta import JsonObject
 from moorage.kube.resources import CONFIG_MAPS, DEPLOYMENTS, JOBS, PVCS, SECRETS, SERVICES
-from moorage.node import Recipe
+from moorage.node.images.store import Recipe
 
 from .conftest import QUICK, Machine, api_server
 

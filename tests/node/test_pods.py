@@ -244,7 +244,7 @@ async def test_missing_bubblewrap_is_reported_without_counting_restarts(
     assert "apt-get install bubblewrap" in container_status(found)["state"]["waiting"]["message"]
     monkeypatch.undo()
     assert machine.node is not None
-    machine.node.wake_all()
+    machine.node.sync_all()
     found = await machine.until(PODS, "lacks", is_ready)
     assert container_status(found)["restartCount"] == 0
 

@@ -18,9 +18,9 @@ from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import Key
 from moorage.kube.errors import ConnectionFailed
 from moorage.kube.resources import ENDPOINTS, PODS, SERVICES
-from moorage.node import Node
 from moorage.node.network.addresses import PODS as NETWORK
 from moorage.node.network.addresses import claim
+from moorage.node.node import Node
 from moorage.node.pods import launch, worker
 from moorage.node.pods.container import alive, is_supervised
 from moorage.node.pods.shim import write_json

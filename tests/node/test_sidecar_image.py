@@ -30,7 +30,7 @@ from moorage.keystone.service.pods import manifests
 from moorage.keystone.service.pods import templates as pods
 from moorage.keystone.types.service import PROFILE
 from moorage.kube.resources import DEPLOYMENTS, EVENTS, PODS, SECRETS, SERVICES
-from moorage.node import Recipe
+from moorage.node.images.store import Recipe
 from moorage.openstack import uwsgi, workloads
 
 from .conftest import QUICK, Machine, api_server

@@ -17,9 +17,9 @@ from moorage.kube.client import Client
 from moorage.kube.resources import CONFIG_MAPS, CORE_EVENTS, DEPLOYMENTS, SECRETS
 from moorage.render.bundle import Bundle
 from moorage.runtime import diff
-from moorage.runtime.context import ForeignObject
 from moorage.runtime.drift import contains
 from moorage.runtime.events import Bounds, Recorder
+from moorage.runtime.ownership import ForeignObject
 from moorage.runtime.projection import ensure_bundle, prune, rolled_out
 from moorage.runtime.spec import Event, Watch, no_keys
 

@@ -574,7 +574,7 @@ async def test_context_can_enqueue_a_key(client: Client) -> None:
         await until(lambda: ready(client, "w"))
         await until(lambda: operator.controllers[CONTROLLER.name].queue.working() == {})
         before = len(reconciled)
-        operator.ctx.of_pass(lambda: None).wake(WIDGETS, Key("default", "w"))  # aliases kept for compatibility
+        operator.ctx.for_reconcile(lambda: None).enqueue(WIDGETS, Key("default", "w"))
         await until(lambda: len(reconciled) > before)
     operator.ctx.enqueue(WIDGETS, Key("default", "w"))
 

@@ -23,9 +23,11 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, CRDS, SECRETS
-from moorage.runtime.context import ForeignObject, ReconcileContext
-from moorage.runtime.reconciler import Reconciler, desired_status
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.ownership import ForeignObject
+from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.spec import Event, Report
+from moorage.runtime.status import desired_status
 
 from .conftest import find, served
 from .widget import CONTROLLER, FINALIZER, KIND, WIDGETS, WidgetState, widget

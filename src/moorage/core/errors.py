@@ -61,6 +61,3 @@ class StorageError(ExternalError):
     """The disk is full, read-only or broken."""
 
     code = "storage"
-
-
-EnvironmentError_, WireError = ExternalError, TransportError  # the released names

@@ -65,11 +65,10 @@ class Client:
         field_manager: str = "moorage",
         limits: Limits | None = None,
         watch_timing: WatchTiming | None = None,
-        patience: WatchTiming | None = None,  # the released name of watch_timing
     ) -> None:
         self.connection = connection
         self.field_manager = field_manager
-        self.watch_timing = watch_timing or patience or WatchTiming()
+        self.watch_timing = watch_timing or WatchTiming()
         self.calls: Counter[tuple[str, str]] = Counter()
         self._transport = Transport(connection, limits)
         self._guards: tuple[Callable[[], None], ...] = ()

@@ -80,9 +80,6 @@ class WatchTiming:
     backoff: Backoff = _RECONNECT_BACKOFF
 
 
-Patience = WatchTiming  # the released name
-
-
 async def stream(
     transport: Transport, scope: Scope, since: str, timing: WatchTiming
 ) -> AsyncGenerator[WatchEvent, None]:

@@ -241,8 +241,6 @@ class Node:
         for worker, _ in self._workers.values():
             worker.request_sync()
 
-    wake_all = sync_all  # the released name
-
     async def _end_orphans(self, host: Host) -> None:
         """Stop and remove local pods that no longer exist in the API."""
         desired = {str(pod["metadata"]["uid"]) for pod in self.api.list(PODS)}

@@ -19,7 +19,7 @@ from .drift import APPLIED, contains, fingerprint
 from .late_requests import LateRequests
 from .lazy_cache import NotLoaded
 from .locks import KeyedLocks
-from .ownership import ForeignObject, refuse_foreign
+from .ownership import refuse_foreign
 from .probes import Prober, Subject
 from .pruning import guarded
 from .reflector import Reflector
@@ -27,8 +27,6 @@ from .workload_http import DirectHttp, WorkloadHttp
 
 if TYPE_CHECKING:
     from moorage.http.sessions import Sessions
-
-__all__ = ["Caches", "ForeignObject", "ReconcileContext"]
 
 
 class Caches:
@@ -108,7 +106,7 @@ class ReconcileContext:
         leading: raises unless this process may write. Call it before writing to another server.
         wrote: call it after writing to another server, so that the reconcile's events are recorded.
         wakers: each controller's function for enqueueing a key after a delay.
-        turns: the released name of `locks`.
+        locks: for decisions that concurrent reconciles must not make at the same time.
         cluster: the target cluster on which built-in kinds are read and written; empty for the operator's own.
         proxy: reaches the workloads of that target cluster. Controllers use `workloads`.
         is_command: whether a command runs the controllers, so that messages must not refer to a cluster.
@@ -123,7 +121,7 @@ class ReconcileContext:
     leading: Callable[[], None] = lambda: None
     wrote: Callable[[], None] = lambda: None
     wakers: dict[ResourceType, Callable[[Key, float], None]] = field(default_factory=dict, repr=False)
-    turns: KeyedLocks = field(default_factory=KeyedLocks, repr=False)
+    locks: KeyedLocks = field(default_factory=KeyedLocks, repr=False)
     cluster: str = ""
     proxy: WorkloadHttp | None = field(default=None, repr=False)
     probes: Prober = field(default_factory=Prober, repr=False)
@@ -134,11 +132,6 @@ class ReconcileContext:
 
     def now(self) -> datetime:
         return self.clock()
-
-    @property
-    def locks(self) -> KeyedLocks:
-        """Locks for decisions that concurrent reconciles must not make at the same time."""
-        return self.turns
 
     @property
     def workloads(self) -> WorkloadHttp:
@@ -155,10 +148,8 @@ class ReconcileContext:
         copy = object.__new__(ReconcileContext)
         copy.__dict__.update(self.__dict__)
         copy.client = self.client.fenced(guard)
-        copy.wrote, copy.turns = guard, self.locks.fork()
+        copy.wrote, copy.locks = guard, self.locks.fork()
         return copy
-
-    wake, of_pass = enqueue, for_reconcile  # the released names
 
     async def ensure(self, rt: ResourceType, wanted: JsonObject) -> JsonObject:
         """Apply a child if it is missing or differs, and return it. An unchanged child costs no request.

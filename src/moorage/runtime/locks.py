@@ -33,5 +33,3 @@ class KeyedLocks:
         """Release all held locks."""
         while self._held:
             self._held.pop().release()
-
-    beside, take, end = fork, acquire, release_all  # the released names

@@ -32,14 +32,13 @@ from .diff import merge_patch, pruned
 from .late_requests import AWAITING_LATE_REQUESTS, LATE_REQUEST_BOUND
 from .lazy_cache import LazyReflector, NotLoaded
 from .parsing import describe
-from .spec import ControllerSpec, Event, Finalized, Report, State, Watch
+from .spec import ControllerSpec, Event, Finalized, Report, State
 from .status import desired_status
 
 if TYPE_CHECKING:
     from .clusters.registry import Clusters
     from .context import ReconcileContext
 
-__all__ = ["OUTDATED", "UNPARSEABLE", "ControllerSpec", "Event", "Finalized", "Reconciler", "Report", "Watch"]
 
 RecordEvent = Callable[[Ref, Event], None]
 """Records an event without blocking or raising."""

@@ -3,7 +3,7 @@
 Models check types only. Bounds and CEL rules go into the CRD, where the API server enforces them.
 """
 
-from typing import Any, ClassVar, Final, Literal, NamedTuple, Self
+from typing import Any, ClassVar, Final, Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 from pydantic.fields import FieldInfo
@@ -123,11 +123,6 @@ class Model(BaseModel):
         """Serialize the model like pydantic, but in JSON mode by default, so that tuples become lists."""
         options.setdefault("mode", "json")
         return super().model_dump(by_alias=by_alias, exclude_unset=exclude_unset, exclude_none=exclude_none, **options)
-
-    @classmethod
-    def model_validate(cls, wire: Any, **options: Any) -> Self:  # type: ignore[override]
-        """Parse `wire` like pydantic, with the parameter name that earlier releases had."""
-        return super().model_validate(wire, **options)
 
     def __setattr__(self, name: str, value: Any) -> None:
         # pydantic would raise ValidationError, which the reconciler takes for an unparseable stored object.

@@ -12,7 +12,10 @@ from tests.fakes.pocketid import Fake, serving
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import STATIC_KEY_OWNER, PocketID, PocketIDError, Server
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import PocketIDError
+from moorage.pocketid.rest.models import STATIC_KEY_OWNER
+from moorage.pocketid.rest.requests import Server
 
 
 def refuse(reason: str) -> NoReturn:

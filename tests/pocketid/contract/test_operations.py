@@ -10,7 +10,10 @@ from tests.pocketid.contract.clients import WHOLE
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import Access, AlreadyExists, Claim, Forbidden, NotFound, Permission, PocketID, Server
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import AlreadyExists, Forbidden, NotFound
+from moorage.pocketid.rest.models import Access, Claim, Permission
+from moorage.pocketid.rest.requests import Server
 
 
 async def test_version_is_supported(pocketid: PocketID) -> None:

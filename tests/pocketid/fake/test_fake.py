@@ -16,17 +16,10 @@ from tests.fakes.pocketid.probes import authorize, code_flow, log_in, machine_to
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import (
-    Access,
-    LogoRefused,
-    Permission,
-    PocketID,
-    Refused,
-    Server,
-    ServerFailed,
-    Unauthorized,
-    Unreachable,
-)
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import LogoRefused, Refused, ServerFailed, Unauthorized, Unreachable
+from moorage.pocketid.rest.models import Access, Permission
+from moorage.pocketid.rest.requests import Server
 
 CALLBACK = "https://app.example/cb"
 PRIVATE = {"kty": "OKP", "crv": "Ed25519", "x": "AAAA", "d": "BBBB", "kid": "k"}

@@ -18,7 +18,8 @@ from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.kube.resources import NAMESPACES
 from moorage.pocketid.api.controller import CONTROLLER
-from moorage.pocketid.rest.client import PocketID, Server
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.requests import Server
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.references import LEAVE

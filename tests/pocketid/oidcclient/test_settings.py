@@ -12,7 +12,7 @@ from moorage.core.outcome import Waiting
 from moorage.pocketid.instance.controller import CONTROLLER as INSTANCE_CONTROLLER
 from moorage.pocketid.lifecycle.client_factory import ServerCache
 from moorage.pocketid.oidcclient.controller import CONTROLLER
-from moorage.pocketid.rest.client import Feature, Version
+from moorage.pocketid.rest.version import Feature, Version
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND
 

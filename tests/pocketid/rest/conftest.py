@@ -9,7 +9,8 @@ from tests.fakes.pocketid import Fake, serving
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import PocketID, Server
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.requests import Server
 
 
 @pytest.fixture

@@ -14,23 +14,23 @@ from tests.fakes.pocketid import Fake
 from moorage.core.remote_errors import MAX_MESSAGE_LENGTH, redact
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import (
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import (
     AlreadyExists,
     FieldFault,
     Forbidden,
     InvalidResponse,
     LogoRefused,
     NotFound,
-    PocketID,
     PocketIDError,
     RateLimited,
     Refused,
-    Server,
     ServerFailed,
     Unauthorized,
     Unreachable,
+    error_of,
 )
-from moorage.pocketid.rest.errors import error_of
+from moorage.pocketid.rest.requests import Server
 
 REQUEST = "PUT /api/x"
 

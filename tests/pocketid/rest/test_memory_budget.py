@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from moorage.pocketid.rest.client import InvalidResponse
+from moorage.pocketid.rest.errors import InvalidResponse
 from moorage.pocketid.rest.listings import Listing
 from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
 from moorage.pocketid.rest.models import GroupName

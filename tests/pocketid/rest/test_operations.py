@@ -11,14 +11,10 @@ from tests.pocketid.contract.clients import WHOLE
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import (
-    InvalidResponse,
-    NotFound,
-    PocketID,
-    Refused,
-    Server,
-    dropped,
-)
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import InvalidResponse, NotFound, Refused
+from moorage.pocketid.rest.requests import Server
+from moorage.pocketid.rest.version import dropped
 
 OPERATIONS = {
     "get_current_version",

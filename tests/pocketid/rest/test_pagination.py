@@ -14,8 +14,8 @@ from tests.fakes.pocketid.model import Grant, Group
 from moorage.pocketid.export.inventory import full_inventory
 from moorage.pocketid.rest import requests
 from moorage.pocketid.rest import rows as rest_rows
-from moorage.pocketid.rest.client import InvalidResponse, PocketID
-from moorage.pocketid.rest.errors import ListTooLarge, TooLarge
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import InvalidResponse, ListTooLarge, TooLarge
 from moorage.pocketid.rest.memory_budget import PAGE_SIZES, MemoryBudget
 from moorage.pocketid.rest.pagination import Paged, list_all, pattern
 from moorage.pocketid.rest.parsing import group_of

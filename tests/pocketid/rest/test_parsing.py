@@ -11,9 +11,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorage.pocketid.rest import parsing
-from moorage.pocketid.rest.client import Feature, InvalidResponse, Support, Version, dropped
+from moorage.pocketid.rest.errors import InvalidResponse
 from moorage.pocketid.rest.fields import time_of
 from moorage.pocketid.rest.parsing import client_of, created_client_of, created_secret_of
+from moorage.pocketid.rest.version import Feature, Support, Version, dropped
 
 
 @given(st.integers(100_000, 7_000_000_000_000_000), st.integers(1, 9), st.integers(-14 * 60, 14 * 60))

@@ -15,7 +15,9 @@ from tests.real.certificates import Authority
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
-from moorage.pocketid.rest.client import PocketID, PocketIDError, Server, Unreachable
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import PocketIDError, Unreachable
+from moorage.pocketid.rest.requests import Server
 
 KEY, VALUE, TOKEN = "key-that-nobody-may-see", "value-that-nobody-may-see", "token-that-nobody-may-see"
 SECRETS = (KEY, VALUE, TOKEN)

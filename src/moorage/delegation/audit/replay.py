@@ -18,10 +18,8 @@ from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Store, Transaction, transact
 from moorage.delegation.tokens import chain_revocations
 
-from .client_history import ClientChange, last_state
-from .history import Creation, History, read_history
-
-__all__ = ["OVERLAP", "ClientChange", "History", "Replayed", "last_state", "read_history", "replay"]
+from .client_history import last_state
+from .history import Creation, History
 
 OVERLAP: Final = timedelta(minutes=15)
 """A margin for the checks that compare times. They cover changes without an ID, and only make a restore stricter."""

@@ -114,10 +114,6 @@ class Directory:
     async def _groups_of(self, user: str) -> list[JsonObject]:
         return await self._caller.pages(f"/users/{quoted(user)}/groups", "groups", {})
 
-    async def count_groups(self, user: str) -> int:
-        """Look up a user's groups, as Keystone does for every login to a project."""
-        return len(await self.group_names(user))
-
 
 def _users(response: JsonObject) -> list[User]:
     return [

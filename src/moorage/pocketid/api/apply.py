@@ -9,7 +9,9 @@ from moorage.pocketid.lifecycle.apply import create_object, delete_object, perfo
 from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import Delete
-from moorage.pocketid.rest.client import AlreadyExists, Api, NotFound, PocketID
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import AlreadyExists, NotFound
+from moorage.pocketid.rest.models import Api
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 

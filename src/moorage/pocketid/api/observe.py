@@ -23,8 +23,9 @@ from moorage.pocketid.lifecycle.observe import (
     with_recorded_id,
 )
 from moorage.pocketid.migrations import namespaces_to_record
-from moorage.pocketid.rest.client import Api, NotFound, PocketID, PocketIDError, audience
-from moorage.pocketid.rest.models import Holder
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import NotFound, PocketIDError
+from moorage.pocketid.rest.models import Api, Holder, audience
 from moorage.pocketid.settings import settings
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM
 from moorage.pocketid.tenancy.namespaces import admits, unlisted_warning

@@ -11,7 +11,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.pocketid.client_settings import SETTINGS
-from moorage.pocketid.rest.client import CIMD, Access, Client, Grant, GroupName, ScimProvider
+from moorage.pocketid.rest.models import CIMD, Access, Client, Grant, GroupName, ScimProvider
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.usergroup import KIND as GROUP
 

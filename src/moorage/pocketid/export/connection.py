@@ -20,7 +20,9 @@ from moorage.http.sessions import Sessions
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS, SERVICES
 from moorage.pocketid.lifecycle.client_factory import data_text, instance_info, key_source
-from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, Server, Unauthorized
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import Forbidden, PocketIDError, Unauthorized
+from moorage.pocketid.rest.requests import Server
 from moorage.runtime.manifests.files import text_of
 
 from .owners import instances_of

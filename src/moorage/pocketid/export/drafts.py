@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
 from moorage.core.meta import JsonObject
-from moorage.pocketid.rest.client import Api, Claim, Group, Permission, User
+from moorage.pocketid.rest.models import Api, Claim, Group, Permission, User
 from moorage.pocketid.types.user import ADOPT, UUID
 from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.user.retention import without_marks

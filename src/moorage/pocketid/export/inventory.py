@@ -9,20 +9,15 @@ from functools import partial
 from typing import Any, Final, TypeVar
 
 from moorage.core.meta import JsonObject, Key
-from moorage.pocketid.rest.client import (
-    STATIC_KEY_OWNER,
-    Api,
-    Client,
-    Grant,
-    Group,
-    NotFound,
-    PocketID,
-    RateLimited,
-    ScimProvider,
-    User,
-)
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import NotFound, RateLimited
+from moorage.pocketid.rest.models import STATIC_KEY_OWNER, Api, Client, Grant, Group, ScimProvider, User
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.user import KIND as USER
+from moorage.pocketid.types.usergroup import KIND as GROUP
 
-from .owners import API, CLIENT, GROUP, USER, Owners
+from .owners import Owners
 
 CONCURRENCY: Final = 8
 RATE_LIMIT_RETRIES: Final = 5

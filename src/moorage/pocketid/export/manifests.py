@@ -11,6 +11,10 @@ from typing import Any, Final, Protocol, TypeVar
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid import SYSTEM
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.user import KIND as USER
+from moorage.pocketid.types.usergroup import KIND as GROUP
 from moorage.runtime.manifests.offline import lint
 from moorage.schema import Kind
 
@@ -28,7 +32,7 @@ from .drafts import (
 )
 from .inventory import Inventory
 from .names import names_of
-from .owners import API, CLIENT, GROUP, USER, Owners
+from .owners import Owners
 
 NOUNS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", API.kind: "api", USER.kind: "user"}
 

@@ -9,22 +9,17 @@ from typing import TYPE_CHECKING, Final
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.pocketid.tenancy.selection import Selected, same_server, select
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.references import LabelSelector
+from moorage.pocketid.types.usergroup import KIND as GROUP
 
 from .connection import choose_instance, connection_from_instance, connection_from_url, read_only_client
 from .drafts import RequiredSecret
 from .inventory import Orphan, full_inventory, list_inventory, orphans
 from .manifests import Destination, Export, export
-from .owners import (
-    API,
-    CLIENT,
-    GROUP,
-    INSTANCE,
-    Owners,
-    instances_of,
-    owners_among,
-    resources_of,
-)
+from .owners import Owners, instances_of, owners_among, resources_of
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client

@@ -19,19 +19,6 @@ if TYPE_CHECKING:
     from moorage.kube.client import Client
     from moorage.schema import Kind
 
-__all__ = [
-    "API",
-    "CLIENT",
-    "GROUP",
-    "IDS",
-    "INSTANCE",
-    "OWNING",
-    "USER",
-    "Owners",
-    "instances_of",
-    "owners_among",
-    "resources_of",
-]
 IDS: Final[Mapping[str, str]] = {
     CLIENT.kind: "clientID",
     GROUP.kind: "groupID",

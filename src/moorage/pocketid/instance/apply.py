@@ -14,7 +14,8 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid.types.instance import KEY_FINALIZER, KIND
 from moorage.runtime import children
 from moorage.runtime.children import Ensure, Refusal, Remove
-from moorage.runtime.context import ForeignObject, ReconcileContext
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.ownership import ForeignObject
 from moorage.runtime.spec import Event
 
 from .state import (

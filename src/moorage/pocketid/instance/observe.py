@@ -17,8 +17,15 @@ from moorage.pocketid.lifecycle.client_factory import (
     server_cache,
 )
 from moorage.pocketid.migrations import namespaces_to_record
-from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, RateLimited, ServerFailed, Unreachable
-from moorage.pocketid.rest.errors import InvalidResponse
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import (
+    Forbidden,
+    InvalidResponse,
+    PocketIDError,
+    RateLimited,
+    ServerFailed,
+    Unreachable,
+)
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.settings import settings
 from moorage.pocketid.tenancy.namespaces import unlisted_warning

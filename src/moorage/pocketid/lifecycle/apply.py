@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from moorage.core.meta import JsonObject, key_of, with_finalizer
 from moorage.kube.errors import Conflict
 from moorage.pocketid import metrics
-from moorage.pocketid.rest.client import PocketIDError
+from moorage.pocketid.rest.errors import PocketIDError
 from moorage.pocketid.rest.listings import Identified, Listing
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event

@@ -20,11 +20,13 @@ from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.instance.workload.children import ENCRYPTION_KEY
-from moorage.pocketid.rest.client import Access, Api, Client, Feature, Group, PocketID, Server, User, Version, nfc
+from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.rest.listings import Listing
 from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
+from moorage.pocketid.rest.models import Access, Api, Client, Group, User, nfc
+from moorage.pocketid.rest.requests import Server
 from moorage.pocketid.rest.rows import keep_truncated
-from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Support
+from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support, Version
 from moorage.pocketid.tenancy.selection import declared_issuer, external_address, status_is_current
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.instance import KIND as INSTANCE

@@ -8,7 +8,7 @@ from typing import Any, Final, Generic, Literal, TypeVar
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.pocketid import metrics
-from moorage.pocketid.rest.client import (
+from moorage.pocketid.rest.errors import (
     Forbidden,
     NotFound,
     PocketIDError,

@@ -7,7 +7,7 @@ from typing import Final
 
 from moorage.kube.errors import ApiError, Conflict
 from moorage.pocketid.lifecycle.client_factory import server_cache
-from moorage.pocketid.rest.client import Forbidden, InvalidResponse, PocketIDError, RateLimited, Refused, Unauthorized
+from moorage.pocketid.rest.errors import Forbidden, InvalidResponse, PocketIDError, RateLimited, Refused, Unauthorized
 from moorage.runtime.context import ReconcileContext
 
 from . import metrics

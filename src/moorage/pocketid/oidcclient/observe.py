@@ -11,7 +11,8 @@ from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import ServerCache, server_cache
 from moorage.pocketid.metrics import EXTERNAL_DELETIONS
-from moorage.pocketid.rest.client import Client, PocketID
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.models import Client
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND

@@ -12,7 +12,7 @@ from moorage.core.secret_data import decode_value
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
 from moorage.pocketid.lifecycle.client_factory import InstanceInfo, data_text, protected_secret_error
-from moorage.pocketid.rest.client import Access
+from moorage.pocketid.rest.models import Access
 from moorage.pocketid.tenancy.namespaces import admits, allowing_line
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.client_access import ApiAccess

@@ -10,95 +10,12 @@ Methods return frozen values and raise `PocketIDError`, such as `NotFound` for a
 from __future__ import annotations
 
 from .apis import Apis
-from .errors import (
-    AlreadyExists,
-    FieldFault,
-    Forbidden,
-    InvalidResponse,
-    LogoRefused,
-    NotFound,
-    PocketIDError,
-    RateLimited,
-    Refused,
-    ServerFailed,
-    Unauthorized,
-    Unreachable,
-)
 from .groups import Groups
-from .models import (
-    CIMD,
-    SECRET_CAP,
-    STATIC_KEY_OWNER,
-    Access,
-    Api,
-    ApiKey,
-    Claim,
-    Client,
-    ClientSecret,
-    CreatedApiKey,
-    CreatedClient,
-    CreatedSecret,
-    Grant,
-    Group,
-    GroupName,
-    Permission,
-    ScimProvider,
-    User,
-    audience,
-    nfc,
-)
-from .oidc_clients import Clients, Side
+from .oidc_clients import Clients
 from .parsing import object_of
-from .requests import Call, Observer, Result, Server
+from .requests import Call
 from .users import Users
-from .version import Feature, Support, Version, dropped
-
-__all__ = [
-    "CIMD",
-    "SECRET_CAP",
-    "STATIC_KEY_OWNER",
-    "Access",
-    "AlreadyExists",
-    "Api",
-    "ApiKey",
-    "Claim",
-    "Client",
-    "ClientSecret",
-    "CreatedApiKey",
-    "CreatedClient",
-    "CreatedSecret",
-    "Feature",
-    "FieldFault",
-    "Forbidden",
-    "Grant",
-    "Group",
-    "GroupName",
-    "InvalidResponse",
-    "LogoRefused",
-    "MadeApiKey",
-    "MadeClient",
-    "MadeSecret",
-    "NotFound",
-    "Observer",
-    "Permission",
-    "PocketID",
-    "PocketIDError",
-    "RateLimited",
-    "Refused",
-    "Result",
-    "ScimProvider",
-    "Server",
-    "ServerFailed",
-    "Side",
-    "Support",
-    "Unauthorized",
-    "Unreachable",
-    "User",
-    "Version",
-    "audience",
-    "dropped",
-    "nfc",
-]
+from .version import Version
 
 
 class PocketID(Clients, Apis, Groups, Users):
@@ -113,6 +30,3 @@ class PocketID(Clients, Apis, Groups, Users):
         """Return the issuer in the server's discovery document."""
         response = await self.request_json(Call("get_issuer", "GET", "/.well-known/openid-configuration"))
         return str(object_of("discovery document", response, "issuer")["issuer"])
-
-
-MadeApiKey, MadeClient, MadeSecret = CreatedApiKey, CreatedClient, CreatedSecret  # the released names

@@ -91,8 +91,6 @@ class Client:
         """Return a truncated copy for the cache."""
         return replace(self, secrets=(), groups=None, raw={}, whole=False)
 
-    sketch = truncated  # the released name
-
     @property
     def is_public(self) -> bool:
         return bool(self.raw.get("isPublic"))

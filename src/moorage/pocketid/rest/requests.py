@@ -148,8 +148,6 @@ class Caller:
         self._accepted = True
         return response
 
-    ask, answer = request_json, request  # the released names
-
     async def _attempt(self, call: Call) -> RestResponse:
         self.calls[call.operation] += 1
         clock = asyncio.get_running_loop().time

@@ -16,7 +16,9 @@ from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.observe import conflict_message
 from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailure
-from moorage.pocketid.rest.client import AlreadyExists, NotFound, PocketID, ServerFailed, User
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import AlreadyExists, NotFound, ServerFailed
+from moorage.pocketid.rest.models import User
 from moorage.pocketid.types.user import ApiKey
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event

@@ -25,7 +25,9 @@ from moorage.pocketid.lifecycle.observe import (
     refetch,
     with_recorded_id,
 )
-from moorage.pocketid.rest.client import STATIC_KEY_OWNER, PocketID, PocketIDError, User
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import PocketIDError
+from moorage.pocketid.rest.models import STATIC_KEY_OWNER, User
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.user import DATA_SUFFIX, KIND, PocketIDUser, Value
 from moorage.runtime.context import ReconcileContext

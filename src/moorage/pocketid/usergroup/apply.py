@@ -9,7 +9,9 @@ from moorage.pocketid.lifecycle.apply import create_object, delete_object, perfo
 from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.lifecycle.state import Delete
-from moorage.pocketid.rest.client import AlreadyExists, Group, PocketID
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import AlreadyExists
+from moorage.pocketid.rest.models import Group
 from moorage.runtime.context import ReconcileContext
 
 from .observe import EXTERNAL_KIND

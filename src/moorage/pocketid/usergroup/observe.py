@@ -24,7 +24,9 @@ from moorage.pocketid.lifecycle.observe import (
     with_recorded_id,
 )
 from moorage.pocketid.lifecycle.state import PatchStatus, key_in
-from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, User, nfc
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import NotFound, PocketIDError
+from moorage.pocketid.rest.models import Group, User, nfc
 from moorage.pocketid.settings import settings
 from moorage.pocketid.tenancy.listed_clients import listed_clients, unresolved_clients
 from moorage.pocketid.types.oidcclient import KIND as CLIENT

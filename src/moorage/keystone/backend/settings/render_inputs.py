@@ -82,10 +82,6 @@ class RenderInputs:
     is_removal: bool = False
 
 
-Materials = RenderInputs
-"""The name in earlier releases."""
-
-
 @dataclass(frozen=True, slots=True, repr=False)
 class ServedFiles:
     """The files that came from outside a backend's spec.

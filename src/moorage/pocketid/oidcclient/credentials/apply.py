@@ -22,7 +22,8 @@ from moorage.pocketid.oidcclient.plans import (
     WriteSecret,
 )
 from moorage.pocketid.oidcclient.state import Absent, ClientState, Found
-from moorage.pocketid.rest.client import NotFound, PocketID
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import NotFound
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE
 from moorage.runtime.context import ReconcileContext

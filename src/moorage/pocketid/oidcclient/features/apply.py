@@ -19,7 +19,9 @@ from moorage.pocketid.oidcclient.plans import (
     UpdateScim,
 )
 from moorage.pocketid.oidcclient.state import ClientState, Found
-from moorage.pocketid.rest.client import Access, Api, Grant, LogoRefused, NotFound, PocketID
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import LogoRefused, NotFound
+from moorage.pocketid.rest.models import Access, Api, Grant
 from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown

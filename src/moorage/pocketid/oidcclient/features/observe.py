@@ -11,7 +11,9 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import ServerCache, data_text, protected_secret_error
 from moorage.pocketid.oidcclient.registration.observe import unknown
 from moorage.pocketid.oidcclient.state import Apis, ClientState, Found, Scim
-from moorage.pocketid.rest.client import Access, Client, PocketID, PocketIDError
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import PocketIDError
+from moorage.pocketid.rest.models import Access, Client
 from moorage.runtime.context import ReconcileContext
 
 

@@ -23,18 +23,10 @@ from moorage.pocketid.oidcclient.plans import (
     UpdateClient,
 )
 from moorage.pocketid.oidcclient.state import Absent, ClientState, Failure, Found
-from moorage.pocketid.rest.client import (
-    CIMD,
-    AlreadyExists,
-    Client,
-    CreatedSecret,
-    Feature,
-    GroupName,
-    NotFound,
-    PocketID,
-    PocketIDError,
-    dropped,
-)
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import AlreadyExists, NotFound, PocketIDError
+from moorage.pocketid.rest.models import CIMD, Client, CreatedSecret, GroupName
+from moorage.pocketid.rest.version import Feature, dropped
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event

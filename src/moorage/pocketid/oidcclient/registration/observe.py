@@ -15,8 +15,9 @@ from moorage.pocketid.lifecycle.removal import Remover
 from moorage.pocketid.oidcclient.credentials.render import stored_client_id
 from moorage.pocketid.oidcclient.plans import Part
 from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Found, Lookup, Registration
-from moorage.pocketid.rest.client import CIMD, Client, NotFound, PocketID, PocketIDError, RateLimited, nfc
-from moorage.pocketid.rest.errors import SHORTEST_WAIT
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import SHORTEST_WAIT, NotFound, PocketIDError, RateLimited
+from moorage.pocketid.rest.models import CIMD, Client, nfc
 from moorage.runtime.rules import Unknown
 
 from .authorization import is_proven, was_replaced

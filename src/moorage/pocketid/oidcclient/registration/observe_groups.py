@@ -15,7 +15,9 @@ from moorage.core.pause import is_paused
 from moorage.pocketid.lifecycle.client_factory import ServerCache
 from moorage.pocketid.oidcclient.observe_references import instance_mismatch
 from moorage.pocketid.oidcclient.state import ClientState, Fault, Groups
-from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, nfc
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import NotFound, PocketIDError
+from moorage.pocketid.rest.models import Group, nfc
 from moorage.pocketid.tenancy.listed_clients import may_mean, may_reach, unresolved_clients
 from moorage.pocketid.tenancy.selection import applies_to, bound_key
 from moorage.pocketid.types.client_access import GroupRef
