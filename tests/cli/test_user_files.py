@@ -124,10 +124,10 @@ def test_every_placeholder_is_reported_and_no_part_of_a_password(findings):
         json.dumps(BACKEND, indent="\t").encode("utf-8-sig"),
         (json.dumps({"apiVersion": "v1", "kind": "List", "items": []}) + json.dumps(BACKEND, indent=2)).encode(),
         json.dumps({**BACKEND, "kind": "KeystoneIdentityBackendList", "items": [{"metadata": BACKEND["metadata"], "spec": BACKEND["spec"]}]}).encode(),
-        ("--- {apiVersion: v1, kind: List, items: []}\n---\n" + TEXT.replace(" name: ", " name: &n ")).encode(),
+        ("--- {apiVersion: v1, kind: List, items: []}\n---\n" + TEXT).encode(),
         TEXT.replace("type: LDAP", "type: !!binary TERBUA==").encode(),
     ],
-    ids=["bom", "joined-bom", "utf-16", "json-tabs", "json-stream", "typed-list", "reused-anchor", "binary"],
+    ids=["bom", "joined-bom", "utf-16", "json-tabs", "json-stream", "typed-list", "empty-list", "binary"],
 )  # fmt: skip
 def test_forms_that_kubectl_reads_give_the_same_object(tmp_path, written):
     (tmp_path / "a.yaml").write_bytes(written)

@@ -27,13 +27,18 @@ def test_encoding_agrees_with_json(value: Any) -> None:
 
 
 @pytest.mark.parametrize("value", ["\ud800", {"a": float("nan")}, 10**30, {1: "a"}, {"a": None, "b": float("inf")}])
-def test_unusual_values_fall_back_to_json(value: Any) -> None:
+def test_unusual_values_are_encoded_without_loss(value: Any) -> None:
     assert wire.dumps(value) == json.dumps(value, separators=(",", ":")).encode()
 
 
 @pytest.mark.parametrize("text", ['"\\ud800"', '{"a": 1, "a": 2}', "1e400", str(2**64 - 1), str(-(2**63)), "1.0", "{}"])
 def test_decoding_agrees_with_json(text: str) -> None:
     assert repr(wire.loads(text.encode())) == repr(json.loads(text))
+
+
+def test_text_is_encoded_as_utf8() -> None:
+    """Secrets hold such lists, so other bytes would restart the pods that read them."""
+    assert wire.dumps(("https://b\u00fccher.example", "a")) == '["https://b\u00fccher.example","a"]'.encode()
 
 
 def test_huge_integer_is_a_float_as_in_kubernetes() -> None:

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from jsonpatch import JsonPatch
 from tests.crashpoints import cached_context
 from tests.waiting import until
 
@@ -40,15 +41,16 @@ objects = st.dictionaries(st.text("ab~/", max_size=2), json_values, max_size=4)
 @pytest.mark.slow
 @given(objects, objects)
 def test_json_patch_turns_old_into_new(old: JsonObject, new: JsonObject) -> None:
+    """The embedded API server applies the patches that the webhook computes with jsonpatch."""
     from moorage.apiserver.patch import json_patch
 
-    assert json_patch(old, list(diff.json_patch(old, new))) == new
+    assert json_patch(old, JsonPatch.from_diff(old, new, optimization=False).patch) == new
 
 
 @pytest.mark.slow
 @given(objects)
 def test_equal_objects_need_no_patch(obj: JsonObject) -> None:
-    assert not list(diff.json_patch(obj, obj))
+    assert not JsonPatch.from_diff(obj, obj).patch
     assert diff.merge_patch(obj, obj) == {}
 
 

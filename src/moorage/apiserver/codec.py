@@ -8,11 +8,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from moorage.apiserver import protobuf
 from moorage.apiserver.errors import bad_request, no_such_form, not_acceptable, unsupported_media_type
 from moorage.core.meta import JsonObject
 
-MEDIA_TYPES = ("application/json", "application/yaml", "application/vnd.kubernetes.protobuf")
+_PROTOBUF = "application/vnd.kubernetes.protobuf"
+MEDIA_TYPES = ("application/json", "application/yaml", _PROTOBUF)
 READABLE = ("application/json", "application/yaml")
 
 
@@ -89,7 +89,7 @@ def decode(body: bytes, content_type: str, what: str, *, binary: bool = True) ->
         StatusError: 415 for an unsupported media type, or 400 if the body is not an object.
     """
     media = content_type.partition(";")[0].strip().lower() or "application/json"
-    if media not in MEDIA_TYPES or (media == protobuf.MEDIA_TYPE and not binary):
+    if media not in MEDIA_TYPES or (media == _PROTOBUF and not binary):
         raise unsupported_media_type(MEDIA_TYPES if binary else READABLE)
     duplicates = Duplicates()
     try:
@@ -169,10 +169,12 @@ def _parse_yaml(body: bytes, duplicates: Duplicates) -> Any:
 
 
 def _parse_protobuf(body: bytes, _: Duplicates) -> Any:
+    from moorage.apiserver import protobuf
+
     return protobuf.decode(body)
 
 
-_PARSERS = {"application/json": parse_json, "application/yaml": _parse_yaml, protobuf.MEDIA_TYPE: _parse_protobuf}
+_PARSERS = {"application/json": parse_json, "application/yaml": _parse_yaml, _PROTOBUF: _parse_protobuf}
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,10 +12,12 @@ from functools import cache
 from importlib.resources import files
 from typing import Any
 
-from moorage.core import protowire
+from google.protobuf.empty_pb2 import Empty
+from google.protobuf.message import DecodeError
+from google.protobuf.unknown_fields import UnknownFieldSet
+
 from moorage.core.meta import JsonObject
 
-MEDIA_TYPE = "application/vnd.kubernetes.protobuf"
 _MAGIC = b"k8s\x00"
 _PACKAGES = {
     "v1": "core", "apps/v1": "apps", "batch/v1": "batch", "coordination.k8s.io/v1": "coordination",
@@ -38,22 +40,24 @@ def decode(body: bytes) -> JsonObject:
     """Decode a `runtime.Unknown` envelope. Raises ValueError for invalid data or an unknown kind."""
     if not body.startswith(_MAGIC):
         raise ValueError("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
-    version = kind = ""
-    raw = b""
-    for number, value in protowire.fields(body[len(_MAGIC) :]):
-        if number == 1 and isinstance(value, bytes):
-            for inner, text in protowire.fields(value):
-                if inner == 1 and isinstance(text, bytes):
-                    version = text.decode()
-                elif inner == 2 and isinstance(text, bytes):
-                    kind = text.decode()
-        elif number == 2 and isinstance(value, bytes):
-            raw = value
+
+    envelope = dict(_fields(body[len(_MAGIC) :]))
+    type_meta = dict(_fields(_bytes(envelope.get(1, b""))))
+    version, kind = (_bytes(type_meta.get(number, b"")).decode() for number in (1, 2))
+
     package = "meta" if kind == "DeleteOptions" else _PACKAGES.get(version, "")
     name = f"{package}.{kind}"
     if name not in _messages():
         raise ValueError(f'no kind "{kind}" is registered for version "{version}"')
-    return {"apiVersion": version, "kind": kind, **_message(name, raw, 0)}
+    return {"apiVersion": version, "kind": kind, **_message(name, _bytes(envelope.get(2, b"")), 0)}
+
+
+def _fields(data: bytes) -> list[tuple[int, int | bytes]]:
+    """List each field's number and value. An empty message type keeps all of them as unknown fields."""
+    try:
+        return [(field.field_number, field.data) for field in UnknownFieldSet(Empty.FromString(data))]
+    except DecodeError as error:
+        raise ValueError("proto: cannot parse invalid wire-format data") from error
 
 
 def _message(name: str, data: bytes, depth: int) -> JsonObject:
@@ -61,7 +65,7 @@ def _message(name: str, data: bytes, depth: int) -> JsonObject:
         raise ValueError("exceeded max depth")
     known = _messages()[name]
     result: JsonObject = {}
-    for number, raw in protowire.fields(data):
+    for number, raw in _fields(data):
         row = known.get(str(number))
         if row is None:
             continue
@@ -83,7 +87,7 @@ def _message(name: str, data: bytes, depth: int) -> JsonObject:
 def _pair(kind: str, data: int | bytes, depth: int) -> tuple[str, Any]:
     key: str = ""
     value: Any = {"s": "", "i": 0, "b": False, "B": ""}.get(kind)
-    for number, raw in protowire.fields(_bytes(data)):
+    for number, raw in _fields(_bytes(data)):
         if number == 1:
             key = _bytes(raw).decode()
         elif number == 2:
@@ -92,7 +96,7 @@ def _pair(kind: str, data: int | bytes, depth: int) -> tuple[str, Any]:
 
 
 def _bytes(raw: int | bytes) -> bytes:
-    if isinstance(raw, int):
+    if not isinstance(raw, bytes):
         raise ValueError("proto: wrong wireType for a field of bytes")
     return raw
 
@@ -117,14 +121,14 @@ def _signed(value: int) -> int:
 
 
 def _special(kind: str, data: bytes) -> Any:
-    parts = dict(protowire.fields(data))
+    parts = dict(_fields(data))
     if kind in ("time", "microtime"):
         return _time(parts, kind) if parts else None
     if kind == "intorstring":
         text = parts.get(3, b"")
         return _bytes(text).decode() if parts.get(1, 0) else _signed(int(parts.get(2, 0) or 0))
     if kind == "items":
-        return [_bytes(value).decode() for number, value in protowire.fields(data) if number == 1]
+        return [_bytes(value).decode() for number, value in _fields(data) if number == 1]
     if kind == "duration":
         return f"{_signed(int(parts.get(1, 0) or 0)) / 1e9:g}s"
     text = _bytes(parts.get(1, b""))

@@ -1,21 +1,16 @@
-"""Encode and decode JSON with orjson, falling back to the standard library where orjson fails or loses data.
+"""Encode and decode the JSON of requests and responses.
 
-The fallback covers lone surrogates, NaN, non-string keys and encoding integers beyond 64 bits. Such integers decode as
-floats, as they do in the Kubernetes API server.
+orjson decodes, for its speed on watch events. It refuses lone surrogates and NaN, which a Python server such as
+Keystone can send, so the standard library reads those. Integers beyond 64 bits decode as floats, as in Kubernetes.
 """
 
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 import orjson
-
-_NULL: Final = re.compile(rb"null(?<=[:,\[]null)")
-"""A null value, or text that looks like one."""
-_STRICT: Final = orjson.OPT_PASSTHROUGH_DATACLASS | orjson.OPT_PASSTHROUGH_DATETIME
 
 
 def loads(data: bytes | str) -> Any:
@@ -34,15 +29,9 @@ def loads_or_none(body: bytes) -> Any:
 
 
 def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
-    try:
-        data = orjson.dumps(value, default, _STRICT)
-    except orjson.JSONEncodeError:
-        return _standard_dumps(value, default)
-    may_be_none = b"null" in data and (data == b"null" or _NULL.search(data) is not None)
-    return (
-        _standard_dumps(value, default) if may_be_none else data
-    )  # orjson writes NaN as null, which a merge patch deletes
+    """Encode compact UTF-8. A lone surrogate is written as its escape.
 
-
-def _standard_dumps(value: Any, default: Callable[[Any], Any] | None) -> bytes:
-    return json.dumps(value, separators=(",", ":"), default=default).encode()
+    orjson cannot be used, because it writes NaN as null, which deletes a field in a merge patch.
+    """
+    text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, default=default)
+    return text.encode(errors="backslashreplace")

@@ -12,12 +12,9 @@ import json
 import re
 import unicodedata
 from collections.abc import Iterator
-from itertools import islice
 from typing import Any, Final, NoReturn
 
 import yaml
-
-from moorage.core.jsonpairs import join_surrogates
 
 NODES: Final = 1_000_000
 """The most values in one document after aliases are expanded."""
@@ -35,7 +32,8 @@ _INVISIBLE = re.compile(f"[{INVISIBLE}]")
 _FALSE_SPACE = re.compile(f"^[{INVISIBLE}]|[{INVISIBLE}]$|:[{INVISIBLE}]|^-[{INVISIBLE}]")
 _JOINED_BOM = re.compile("(?m)(^---.*\n)\ufeff")
 """The byte order mark of a file that was appended to another."""
-_JSON_STREAM = re.compile(r"\}\s*\{")
+_JSON_START = re.compile(r"[\s\ufeff]*(?=[{\[])")
+_SURROGATE_PAIR = re.compile(r"(\\ud[89ab]..\\ud[c-f]..)|\\.", re.IGNORECASE)
 _Base: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
@@ -144,26 +142,6 @@ for _tag, _form, _firsts in (
     _Loader.add_implicit_resolver(_tag, re.compile(f"^(?:{_form})$"), _firsts)
 
 
-class _AnchorReusingLoader(_Loader):
-    """Lets an anchor replace an earlier one of the same name, as YAML allows. libyaml's faster composer does not."""
-
-    check_node = yaml.composer.Composer.check_node
-    get_node = yaml.composer.Composer.get_node
-    compose_document = yaml.composer.Composer.compose_document
-    compose_scalar_node = yaml.composer.Composer.compose_scalar_node
-    compose_sequence_node = yaml.composer.Composer.compose_sequence_node
-    compose_mapping_node = yaml.composer.Composer.compose_mapping_node
-
-    def __init__(self, text: str) -> None:
-        super().__init__(text, hand_written=True)
-        self.anchors: dict[str, yaml.Node] = {}
-
-    def compose_node(self, parent: Any, index: Any) -> Any:
-        if not self.check_event(yaml.AliasEvent):
-            self.anchors.pop(self.peek_event().anchor, None)
-        return yaml.composer.Composer.compose_node(self, parent, index)
-
-
 def decode(data: bytes) -> str:
     """Decode UTF-8, or UTF-16 after a byte order mark, as kubectl does. Raises UnicodeDecodeError."""
     return data.decode("utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
@@ -185,28 +163,31 @@ def load_all(text: str) -> Iterator[Any]:
 
     Raise Unreadable for invalid YAML or a duplicate key.
     """
-    readable = join_surrogates(_JOINED_BOM.sub(r"\1", text) if "\ufeff" in text else text)
+    joined = _JOINED_BOM.sub(r"\1", text) if "\ufeff" in text else text
     try:
-        for part in _split_json(readable.text):
+        for part in _json_as_yaml(joined) or [joined]:
             yield from _documents(part)
     except Unreadable as error:
-        raise explained(Unreadable(error.why, error.line, readable.column(error.line, error.column)), text) from error
+        raise explained(error, text) from error
 
 
-def _split_json(text: str) -> list[str]:
-    """Split concatenated JSON objects, as `jq` prints them. Any other text stays whole."""
-    if not text.lstrip().startswith("{") or not _JSON_STREAM.search(text):
-        return [text]
+def _json_as_yaml(text: str) -> list[str]:
+    """Return each value of a JSON text as a YAML document, or nothing if the text is not JSON.
+
+    YAML lacks two things that tools write: values in a row, as from `jq`, and surrogate pairs, as from `json.dumps`.
+    """
     parts = []
     end = 0
-    decoder = json.JSONDecoder()
-    try:
-        while (start := text.find("{", end)) >= 0 and not text[end:start].strip():
-            _, end = decoder.raw_decode(text, start)
-            parts.append(text[start:end])
-    except (ValueError, RecursionError):
-        return [text]
-    return [text] if text[end:].strip() else parts
+    while start := _JSON_START.match(text, end):
+        try:
+            _, end = json.JSONDecoder().raw_decode(text, start.end())
+        except (ValueError, RecursionError):
+            return []
+
+        part = text[start.start() : end]
+        parts.append(_SURROGATE_PAIR.sub(lambda found: json.loads(f'"{found[1]}"') if found[1] else found[0], part))
+
+    return [] if text[end:].strip() else parts
 
 
 def explained(error: Unreadable, text: str) -> Unreadable:
@@ -225,18 +206,7 @@ def explained(error: Unreadable, text: str) -> Unreadable:
 
 
 def _documents(text: str) -> Iterator[Any]:
-    done = 0
-    try:
-        for document in _all(_Loader(text, hand_written=True)):
-            yield document
-            done += 1
-    except Unreadable as error:
-        if "duplicate anchor" not in str(getattr(error.__cause__, "context", "")):
-            raise
-        yield from islice(_all(_AnchorReusingLoader(text)), done, None)
-
-
-def _all(loader: _Loader) -> Iterator[Any]:
+    loader = _Loader(text, hand_written=True)
     try:
         while (node := _next(loader)) is not None:
             value = _construct(loader, node)
@@ -274,14 +244,20 @@ def _next(loader: _Loader) -> yaml.Node | None:
     try:
         return loader.get_node() if loader.check_node() else None
     except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark
-        raise Unreadable(
-            error.problem or "invalid YAML", *((mark.line + 1, mark.column + 1) if mark else ())
-        ) from error
+        raise _unreadable(error) from error
     except yaml.reader.ReaderError as error:
         raise Unreadable(f"character #x{_code(error.character):04x} is not allowed") from error
     except RecursionError:
         raise Unreadable("nested too deeply") from None
+
+
+def _unreadable(error: yaml.MarkedYAMLError) -> Unreadable:
+    why = error.problem or "invalid YAML"
+    if "duplicate anchor" in (error.context or ""):
+        why = "an anchor is defined twice; give this one another name"
+
+    mark = error.problem_mark
+    return Unreadable(why, mark.line + 1, mark.column + 1) if mark else Unreadable(why)
 
 
 def _code(character: Any) -> int:
@@ -293,10 +269,7 @@ def _construct(loader: _Loader, node: yaml.Node) -> Any:
     try:
         return loader.construct_document(node)
     except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark
-        raise Unreadable(
-            error.problem or "invalid YAML", *((mark.line + 1, mark.column + 1) if mark else ())
-        ) from error
+        raise _unreadable(error) from error
     except Unreadable:
         raise
     except ValueError as error:

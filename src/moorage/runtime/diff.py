@@ -1,4 +1,4 @@
-"""Compute JSON patches (RFC 6902) and merge patches (RFC 7386)."""
+"""Compute merge patches (RFC 7386)."""
 
 from __future__ import annotations
 
@@ -42,24 +42,3 @@ def pruned(sent: Any, kept: Any, path: str) -> Iterable[str]:
     elif isinstance(sent, list) and isinstance(kept, list):
         for one, other in zip(sent, kept, strict=False):
             yield from pruned(one, other, f"{path}[]")
-
-
-def json_patch(old: Any, new: Any, path: str = "") -> Iterable[JsonObject]:
-    if isinstance(old, dict) and isinstance(new, dict):
-        for name in old.keys() - new.keys():
-            yield {"op": "remove", "path": f"{path}/{_escape(name)}"}
-        for name, value in new.items():
-            where = f"{path}/{_escape(name)}"
-            if name in old:
-                yield from json_patch(old[name], value, where)
-            else:
-                yield {"op": "add", "path": where, "value": value}
-    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        for position, (before, after) in enumerate(zip(old, new, strict=True)):
-            yield from json_patch(before, after, f"{path}/{position}")
-    elif old != new or type(old) is not type(new):
-        yield {"op": "replace", "path": path, "value": new}
-
-
-def _escape(name: str) -> str:
-    return name.replace("~", "~0").replace("/", "~1")

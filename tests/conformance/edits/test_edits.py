@@ -4,6 +4,7 @@ import json
 from typing import NamedTuple
 
 import pytest
+from jsonpatch import make_patch
 from tests.conformance.edits.paths import (
     ANY,
     at,
@@ -19,7 +20,6 @@ from tests.conformance.edits.paths import (
 from tests.conformance.edits.samples import samples
 
 from moorage.app.systems import KINDS
-from moorage.runtime.diff import json_patch
 
 NO_SAMPLE = {"Cinder": {"spec.database.embedded": "Cinder refuses an embedded database"}}
 REFUSED_AS_EDITS = {
@@ -113,7 +113,7 @@ def differences(server, kind, edits):
 def _contrast(stored, new):
     if stored is None or new is None:
         return "only the edit is refused" if stored is None else "only a new object is refused"
-    return f"a new object differs by {list(json_patch(stored, new))}"
+    return f"a new object differs by {make_patch(stored, new)}"
 
 
 @every_kind

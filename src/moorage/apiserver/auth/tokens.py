@@ -2,33 +2,19 @@
 
 from __future__ import annotations
 
-import base64
-import binascii
-import json
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
 
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature, encode_dss_signature
 
 from moorage.apiserver.request import User
 from moorage.apiserver.storage.watch_cache import WatchCache
 from moorage.core.meta import JsonObject
 
 ISSUER = "https://kubernetes.default.svc"
-_SIZE = 32
-
-
-def _encode(data: bytes) -> str:
-    return base64.urlsafe_b64encode(data).decode().rstrip("=")
-
-
-def _decode(text: str) -> bytes:
-    return base64.urlsafe_b64decode(text + "=" * (-len(text) % 4))
+_ALGORITHM = "ES256"
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +30,7 @@ class Claim:
 
 
 class Tokens:
-    """Signs and checks tokens with the server's key."""
+    """Signs and checks tokens with the server's key. joserfc is imported on first use, to keep start-up fast."""
 
     def __init__(self, key: ec.EllipticCurvePrivateKey, watch_cache: WatchCache, clock: Callable[[], datetime]) -> None:
         self._key = key
@@ -53,6 +39,8 @@ class Tokens:
 
     def issue(self, claim: Claim) -> tuple[str, int]:
         """Return a token and its expiry as Unix time."""
+        from joserfc import jwk, jwt
+
         now = int(self._clock().timestamp())
         about: JsonObject = {
             "namespace": claim.namespace,
@@ -70,10 +58,7 @@ class Tokens:
             "nbf": now,
             "sub": f"system:serviceaccount:{claim.namespace}:{claim.account}",
         }
-        head = {"alg": "ES256", "typ": "JWT"}
-        text = ".".join(_encode(json.dumps(part, separators=(",", ":")).encode()) for part in (head, body))
-        r, s = decode_dss_signature(self._key.sign(text.encode(), ec.ECDSA(hashes.SHA256())))
-        return f"{text}.{_encode(r.to_bytes(_SIZE) + s.to_bytes(_SIZE))}", now + claim.seconds
+        return jwt.encode({"alg": _ALGORITHM}, body, jwk.ECKey(self._key, self._key)), now + claim.seconds
 
     def user(self, token: str, audiences: tuple[str, ...] = (ISSUER,)) -> User | None:
         """Return the token's user if its signature, lifetime and audience are valid and its bound objects exist."""
@@ -108,15 +93,11 @@ class Tokens:
         return entry is not None and entry.parse()["metadata"]["uid"] == named["uid"]
 
     def _verified(self, token: str) -> JsonObject | None:
-        text, _, signature = token.rpartition(".")
+        from joserfc import errors, jwk, jwt
+
         try:
-            head, body = (json.loads(_decode(part)) for part in text.split("."))
-            raw = _decode(signature)
-            if head.get("alg") != "ES256" or len(raw) != 2 * _SIZE:
-                return None
-            pair = encode_dss_signature(int.from_bytes(raw[:_SIZE]), int.from_bytes(raw[_SIZE:]))
-            self._key.public_key().verify(pair, text.encode(), ec.ECDSA(hashes.SHA256()))
-        except (ValueError, TypeError, AttributeError, binascii.Error, InvalidSignature):
+            claims = jwt.decode(token, jwk.ECKey(self._key, self._key), [_ALGORITHM]).claims
+        except (errors.JoseError, ValueError, TypeError):
             return None
-        found: JsonObject = body
-        return found if found.get("iss") == ISSUER else None
+
+        return claims if claims.get("iss") == ISSUER else None

@@ -14,11 +14,11 @@ from datetime import UTC, datetime
 from typing import Any, Literal, Protocol
 
 import structlog
+from jsonpatch import JsonPatch
 
 from moorage.core import json as wire
 from moorage.core.addresses import Network, is_allowed
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.runtime.diff import json_patch
 from moorage.runtime.overrides import override_warnings
 from moorage.schema.fielderror import FieldError
 from moorage.schema.nulls import with_emptied_blocks
@@ -136,7 +136,7 @@ def mutate(request: JsonObject, admission: Admission) -> JsonObject:
     before = request["object"]
     old = request.get("oldObject")
     after = admission.complete(with_emptied_blocks(admission.kind.structural.root, before, old), old)
-    operations = list(json_patch(before, after))
+    operations = JsonPatch.from_diff(before, after, optimization=False).patch
     if not operations:
         return {"allowed": True}
 

@@ -9,8 +9,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TypeAlias
 
-from moorage.core import protowire
-
 Fields: TypeAlias = dict[int, list[int | bytes]]
 
 
@@ -77,9 +75,11 @@ def read_tree(serialized: bytes) -> Expr:
 
 
 def _fields(data: bytes) -> Fields:
+    from google.protobuf import empty_pb2, unknown_fields  # slow to load, like the engine
+
     found: Fields = {}
-    for number, value in protowire.fields(data):
-        found.setdefault(number, []).append(value)
+    for field in unknown_fields.UnknownFieldSet(empty_pb2.Empty.FromString(data)):
+        found.setdefault(field.field_number, []).append(field.data)
     return found
 
 

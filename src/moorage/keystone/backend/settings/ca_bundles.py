@@ -1,7 +1,8 @@
 """Validate and normalize user-supplied CA bundles.
 
 All OIDC providers share one CA file, and so do all directories. TLS libraries reject a whole file if one certificate is
-unreadable, so each certificate is parsed and re-encoded before it is added.
+unreadable, so each certificate is parsed and re-encoded before it is added. cryptography's PEM loader cannot find the
+blocks: it skips a last block that was cut short, and refuses a whole bundle for one bad certificate or blank line.
 """
 
 from __future__ import annotations
@@ -9,7 +10,6 @@ from __future__ import annotations
 import base64
 import binascii
 import re
-import textwrap
 from functools import lru_cache
 from typing import Final
 
@@ -55,6 +55,7 @@ def trusted_intermediates(bundle: bytes) -> tuple[bytes, ...]:
 
     libldap trusts such a CA as it is with GnuTLS, but only in this format with OpenSSL. GnuTLS skips the format.
     """
+    import ssl
     import warnings
 
     from cryptography import x509
@@ -65,7 +66,8 @@ def trusted_intermediates(bundle: bytes) -> tuple[bytes, ...]:
 
     subjects = {item.subject for item in parsed}
     rootless = [item.public_bytes(Encoding.DER) for item in parsed if item.issuer not in subjects]
-    return tuple(_pem("TRUSTED CERTIFICATE", content + _TRUSTED_FOR_SERVERS) for content in rootless)
+    marked = [ssl.DER_cert_to_PEM_cert(content + _TRUSTED_FOR_SERVERS) for content in rootless]
+    return tuple(text.replace(" CERTIFICATE-", " TRUSTED CERTIFICATE-").encode() for text in marked)
 
 
 def _readable(block: bytes) -> tuple[bytes, ...]:
@@ -102,7 +104,7 @@ def _is_well_formed(content: bytes) -> bool:
 
 
 def _certificate(block: bytes, number: int) -> bytes:
-    import ssl  # only its parser is used
+    import ssl
 
     try:
         content = base64.b64decode(b"".join(block.split()), validate=True)
@@ -111,9 +113,4 @@ def _certificate(block: bytes, number: int) -> bytes:
         raise UnusableBundle(
             f"certificate {number} of the bundle cannot be read: replace it with a complete PEM certificate"
         ) from None
-    return _pem("CERTIFICATE", content)
-
-
-def _pem(label: str, content: bytes) -> bytes:
-    lines = textwrap.wrap(base64.b64encode(content).decode(), 64)
-    return "\n".join([f"-----BEGIN {label}-----", *lines, f"-----END {label}-----", ""]).encode()
+    return ssl.DER_cert_to_PEM_cert(content).encode()
