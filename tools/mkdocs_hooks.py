@@ -2,13 +2,12 @@
 
 The README becomes the home page, and the other top-level pages join the site, as do the examples and the chart's
 values. The files in DOWNLOADS are copied. Links to other source files, which the site does not contain, become their
-paths. The former addresses in redirects.yaml lead to the current ones.
+paths.
 """
 
 from __future__ import annotations
 
 import html
-import json
 import os
 import posixpath
 import re
@@ -16,9 +15,7 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
-import yaml
 from mkdocs.structure.files import File
-from mkdocs.utils import get_relative_url
 
 ROOT = Path(__file__).resolve().parent.parent
 TOP_LEVEL = {
@@ -33,7 +30,6 @@ DOWNLOADS = ("deploy/monitoring/alerts.yaml", "deploy/monitoring/dashboard.json"
 VALUES = "deploy/values.yaml"
 VALUES_PAGE = "reference/helm-values.md"
 EXAMPLES = {f"examples/{folder.name}.md": folder for folder in sorted((ROOT / "examples").iterdir()) if folder.is_dir()}
-REDIRECTS: dict[str, str] = yaml.safe_load((ROOT / "tools/redirects.yaml").read_text())
 _SOURCES = {name: path for path, name in TOP_LEVEL.items()} | {
     name: f"examples/{folder.name}/README.md" for name, folder in EXAMPLES.items()
 }
@@ -67,49 +63,12 @@ def on_files(files: Any, config: Any) -> Any:
         files.append(File.generated(config, name, content=_example_page(folder)))
     values = f"# Helm values\n\nThe chart's defaults, from `{VALUES}`.\n\n{_listing(ROOT / VALUES)}"
     files.append(File.generated(config, VALUES_PAGE, content=values))
-    for name in REDIRECTS:
-        if "#" not in name:
-            files.append(File.generated(config, f"{_url(name)}index.html", content=_redirect_page(name)))
     return files
-
-
-def _url(address: str) -> str:
-    """Convert `guides/ldap.md#tls` to `guides/ldap/#tls`."""
-    return address.removeprefix("index.md").replace(".md", "/")
-
-
-def _redirects_from(name: str) -> dict[str, str]:
-    """The relative URL for each former anchor of a page. The empty anchor stands for a page that was removed."""
-    return {
-        former.partition("#")[2]: get_relative_url(_url(current), _url(name))
-        for former, current in REDIRECTS.items()
-        if former.partition("#")[0] == name
-    }
-
-
-def _redirect_script(targets: dict[str, str]) -> str:
-    """Browsers do not send the anchor to the server, so only a script can redirect a section."""
-    return f"""<script>{{
-  const targets = new Map(Object.entries({json.dumps(targets)}));
-  const target = targets.get(location.hash.slice(1)) ?? targets.get("");
-  if (target) location.replace(target);
-}}</script>"""
-
-
-def _redirect_page(name: str) -> str:
-    targets = _redirects_from(name)
-    link = f'<a href="{targets[""]}">This page has moved.</a>'
-    return f"<!doctype html>\n<title>Moved</title>\n{_redirect_script(targets)}\n{link}\n"
 
 
 def on_page_content(content: str, **_: Any) -> str:
     """Mark code without spaces as a name, so that a table does not wrap it at a hyphen or a slash."""
     return re.sub(r"<code>(?=[^\s<]+</code>)", '<code class="name">', content)
-
-
-def on_post_page(output: str, page: Any, **_: Any) -> str:
-    targets = _redirects_from(page.file.src_uri)
-    return output.replace("</head>", f"{_redirect_script(targets)}</head>", 1) if targets else output
 
 
 def _example_page(folder: Path) -> str:

@@ -19,9 +19,8 @@ PAGES = sorted(
     )
 )
 DOCS = ROOT / "docs"
-REDIRECTS = yaml.safe_load((ROOT / "tools/redirects.yaml").read_text())
 RELEASED_LINKS = (ROOT / "tests/docs/released_links.txt").read_text().split()
-"""The addresses in the messages, alerts and chart notes of every release."""
+"""The addresses in the messages, alerts and chart notes of releases. Their pages keep their names."""
 _LINK = re.compile(r"\]\(([^)\s]+)\)")
 _CODE = re.compile(r"^```.*?^```$|`[^`\n]*`", re.MULTILINE | re.DOTALL)
 _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
@@ -55,11 +54,6 @@ def _exists(address: str) -> bool:
     return page.exists() and (not anchor or anchor in _anchors(page.read_text()))
 
 
-def test_redirects_lead_from_former_to_current_addresses() -> None:
-    assert [former for former in REDIRECTS if _exists(former)] == []
-    assert [current for current in REDIRECTS.values() if not _exists(current)] == []
-
-
 def test_links_in_messages_resolve() -> None:
     patterns = ("src/**/*.py", "packages/*/src/**/*.py", "deploy/**/*.yaml", "deploy/**/*.txt")
     texts = [path.read_text() for pattern in patterns for path in ROOT.glob(pattern)]
@@ -70,7 +64,7 @@ def test_links_in_messages_resolve() -> None:
 
 
 def test_links_that_releases_printed_resolve() -> None:
-    assert [link for link in RELEASED_LINKS if not _exists(REDIRECTS.get(link, link))] == []
+    assert [link for link in RELEASED_LINKS if not _exists(link)] == []
 
 
 def test_each_page_of_the_path_leads_to_the_next() -> None:

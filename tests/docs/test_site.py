@@ -86,15 +86,3 @@ async def test_commands_name_the_repository_and_warnings_are_callouts(site):
 
         await page.goto(f"{site}delegation/audit-log/")
         assert "oldest backup" in await page.locator(".admonition.warning").inner_text()
-
-
-async def test_former_addresses_redirect(site):
-    async with chromium() as browser, profile(browser) as page:
-        for former, current in (
-            ("guides/cinder-rbd/", "guides/cinder/#3-prepare-ceph"),
-            ("guides/cinder-rbd/#with-rook", "reference/cinder-setup/#with-rook"),
-            ("guides/ldap/#tls", "guides/ldap-maintenance/#tls"),
-            ("#install-run-and-test", "guides/install/"),
-        ):
-            await page.goto(site + former, wait_until="commit")
-            await page.wait_for_url(site + current, wait_until="commit")
