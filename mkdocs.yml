@@ -186,7 +186,6 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/alerts.md
           - reference/kubernetes.md
           - reference/gitops.md
-          - reference/machine-operations.md
           - reference/one-machine.md
           - reference/node-events.md
   - Project:

@@ -82,7 +82,7 @@ async def test_path_commands_that_need_no_other_server(reader: Reader) -> None:
     written = [
         *(command for command in commands("docs/guides/not-ready.md") if command.startswith(inspections)),
         *commands("docs/guides/backup.md", "1. Back up"),
-        *commands("docs/reference/machine-operations.md", "Restore into another directory"),
+        *commands("docs/reference/one-machine.md", "Restore into another directory"),
     ]
 
     await _ensure_attached(reader)
