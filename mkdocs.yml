@@ -134,7 +134,6 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
           - reference/common-fields.md
       - Settings:
           - reference/held-changes.md
-          - reference/risky-edits.md
           - reference/extra-options.md
           - reference/reserved-options.md
           - reference/pods.md
