@@ -5,7 +5,7 @@
 AllReady, Ready: The resource's declared settings are in effect.
 NotAllReady: Another condition is not met yet. Read the message, or run `moorage tree`.
 Paused: Moorage leaves this resource alone until you run `moorage resume`.
-ChangeHeldBack: A change is [held back](held-changes.md), and the previous settings keep running. Correct, revert or force it.
+ChangeHeldBack: A change is [held back](held-changes.md), and the previous settings stay in effect. Correct, revert or force it.
 ForeignObject: An object that Moorage needs to create already exists, and belongs to something else. Deleting it can lose data, so first take the [precaution for its kind](troubleshooting.md#name-conflicts).
 WriteRefused: The API server refused a write, for example because of a quota, a policy or RBAC. Follow its response in the message.
 CRDOutdated: The installed CRD is older than the operator. Apply this release's `deploy/crds`.
