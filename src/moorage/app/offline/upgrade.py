@@ -1,4 +1,4 @@
-"""Find the lines to write in manifests before Moorage is upgraded. The changelog explains each default."""
+"""Find the lines to write in manifests before Moorage is upgraded. The changelog lists each default."""
 
 from __future__ import annotations
 
