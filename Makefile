@@ -3,8 +3,8 @@ SHELL := /bin/bash -euo pipefail
 .DEFAULT_GOAL := help
 UV := .tools/bin/uv
 PY := .venv/bin/python
-# Prefer the system Python: the operator's image uses it, and builds without PGO (pyenv's default) run 50% longer.
-PYTHON ?= $(firstword $(wildcard /usr/bin/python3.1[1234]) $(shell command -v python3))
+# uv finds this version, and downloads it if the machine lacks it.
+PYTHON ?= $(file <.python-version)
 # One more pytest worker than cores, because workers spend about a third of their time waiting for servers.
 JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
@@ -15,7 +15,10 @@ LOCAL := not e2e and not conformance and not soak and not acceptance
 NOT_UNIT := cli compatibility conformance delegation/integrations docs e2e export real
 # CI installs the wheels only once. `make installed` and `make acceptance` run these files too.
 FURTHER_INSTALLATIONS := bounds first_run pins
-COMPILE = $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 $(if $(UPGRADE),--upgrade)
+COMPILE = $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url $(if $(UPGRADE),--upgrade)
+COMPILE_OWN = $(COMPILE) --python-version $(file <.python-version)
+# OpenStack's services run on Debian's Python, because they do not support Moorage's yet.
+COMPILE_OPENSTACK = $(COMPILE) --python-version 3.11
 DIST ?= dist
 
 # Debian packages, by purpose. Each target installs only those that it uses.
@@ -34,10 +37,7 @@ NODE := $(if $(shell command -v npm),,npm)
 SIMPLESAMLPHP := php-cgi php-cli php-xml php-mbstring simplesamlphp
 LEMONLDAP := liblemonldap-ng-portal-perl libplack-perl libgd-securityimage-perl libio-string-perl libcrypt-openssl-bignum-perl libimage-magick-perl libstring-random-perl libemail-sender-perl libmime-tools-perl
 TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(UWSGI) $(CEPH_SERVERS) $(SAMBA) $(NODE) $(SIMPLESAMLPHP)
-# Without DEMO=NAME, the first of these variables that is set chooses the demo.
-DEMO_VARIABLES := EXISTING:existing HORIZON:horizon HEAT:heat GLANCE:glance POCKETID:pocketid FEDERATION:federation DELEGATION:delegation CINDER:cinder
-demo_if_set = $(if $($(word 1,$1)),$(word 2,$1))
-DEMO := $(firstword $(foreach row,$(DEMO_VARIABLES),$(call demo_if_set,$(subst :, ,$(row)))) ldap)
+DEMO ?= ldap
 DEMO_PACKAGES_ldap := $(PODS) slapd
 DEMO_PACKAGES_active-directory := $(PODS) $(if $(filter 389,$(DIRECTORY)),$(DIRSRV),$(SAMBA))
 DEMO_PACKAGES_cinder := $(PODS) $(if $(CEPH),,$(CEPH_SERVERS))
@@ -53,7 +53,7 @@ DEMO_PACKAGES_pocketid :=
 DEMO_PACKAGES_sign-on := $(PODS) apache2-bin $(NODE)
 DEMO_PACKAGES_workload := $(PODS)
 
-.PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers guards contract acceptance record cluster kolla images soak mutants pythons check bench docs generate cases lock clean debian
+.PHONY: help demo demo-packages unit coverage format dist test e2e installed conformance servers guards contract acceptance record cluster kolla images soak mutants check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -115,7 +115,6 @@ acceptance: .venv/.ready  ## run the slow suites, and the tests on other release
 	@$(PY) tools/testbeds/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 	@$(if $(TESTS),,$(PY) -m pytest tests/installed)
-	@$(if $(TESTS),,JOBS=$(JOBS) $(PY) tools/testbeds/pythons.py)
 
 record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.36 (built once), and renew the recordings
 	@$(PY) tools/testbeds/conformance.py etcd reference
@@ -129,8 +128,8 @@ kolla: .venv/.ready  ## follow the guides on a cloud that kolla-ansible deploys 
 	@$(APT) mmdebstrap procps $(NODE)
 	@tools/testbeds/kolla/run.sh $(TESTS)
 
-images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE, CEPH_SOURCES=FILE)
-	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --ceph-sources="$(CEPH_SOURCES)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
+images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE, PYTHON_BASE=IMAGE, CEPH_SOURCES=FILE)
+	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --python-base="$(PYTHON_BASE)" --ceph-sources="$(CEPH_SOURCES)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
 
 soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-end tests
 	@$(APT) $(PODS) slapd mariadb-server apache2-bin $(CEPH_SERVERS) $(JAVA)
@@ -141,10 +140,6 @@ soak: .venv/.ready  ## fuzz the delegation service, and run the longest end-to-e
 mutants: .venv/.ready  ## check that tests catch faults in the code that guards data and access (MODULE=PATH checks one module)
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/mutants.txt
 	@$(PY) -m tools.mutants $(MODULE)
-
-pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 to 3.14 (needs root; fetched once, cached)
-	@$(APT) $(PODS) slapd ldap-utils $(JAVA)
-	@JOBS=$(JOBS) $(PY) tools/testbeds/pythons.py
 
 check: .venv/.ready  ## check formatting, lint, types, import layers and generated files
 	@.venv/bin/ruff format --check --quiet . && echo "format: ok"
@@ -184,16 +179,16 @@ cases: .venv/.ready  ## list the case IDs that no test covers
 	@$(PY) tools/cases.py
 
 lock: .tools/bin/uv  ## update the lock files (UPGRADE=1 takes the newest allowed versions)
-	@$(COMPILE) pyproject.toml --extra local --group dev -o locks/dev.txt
-	@$(COMPILE) pyproject.toml --extra local --group dev --group bench --constraint locks/dev.txt -o locks/bench.txt
-	@$(COMPILE) pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
-	@$(COMPILE) --group soak --constraint locks/dev.txt -o locks/soak.txt
-	@$(COMPILE) --group mutants --constraint locks/dev.txt -o locks/mutants.txt
-	@$(COMPILE) --group glance -o locks/glance.txt
-	@$(COMPILE) --group heat -o locks/heat.txt
-	@$(COMPILE) --group docs -o locks/docs.txt
-	@for input in locks/*.in; do $(COMPILE) $$input -o $${input%.in}.txt; done
-	@echo "uv==$$($(UV) --version | cut -d' ' -f2)" | $(COMPILE) - -o locks/uv.txt
+	@$(COMPILE_OWN) pyproject.toml --group dev -o locks/dev.txt
+	@$(COMPILE_OWN) pyproject.toml --group dev --group bench --constraint locks/dev.txt -o locks/bench.txt
+	@$(COMPILE_OWN) pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
+	@$(COMPILE_OWN) --group soak --constraint locks/dev.txt -o locks/soak.txt
+	@$(COMPILE_OWN) --group mutants --constraint locks/dev.txt -o locks/mutants.txt
+	@$(COMPILE_OPENSTACK) --group glance -o locks/glance.txt
+	@$(COMPILE_OPENSTACK) --group heat -o locks/heat.txt
+	@$(COMPILE_OWN) --group docs -o locks/docs.txt
+	@for input in locks/*.in; do $(COMPILE_OPENSTACK) $$input -o $${input%.in}.txt; done
+	@echo "uv==$$($(UV) --version | cut -d' ' -f2)" | $(COMPILE_OWN) - -o locks/uv.txt
 
 debian:  ## install the Debian packages of all tests, without starting or enabling their services
 	@$(APT) $(TEST_SERVERS) jq
@@ -207,13 +202,13 @@ clean:  ## remove environments and caches from this checkout
 	@touch $@
 
 .tools/docs/.ready: .tools/bin/uv locks/docs.txt
-	@$(UV) venv -q --allow-existing --python "$(PYTHON)" .tools/docs
+	@$(UV) venv -q --clear --python "$(PYTHON)" .tools/docs
 	@$(UV) pip sync -q --python .tools/docs --require-hashes locks/docs.txt
 	@touch $@
 
-.venv/.ready: .tools/bin/uv locks/dev.txt pyproject.toml packages/moorage-auth/pyproject.toml
+.venv/.ready: .tools/bin/uv .python-version locks/dev.txt pyproject.toml packages/moorage-auth/pyproject.toml
 	@echo "python environment: installing from locks/dev.txt"
-	@[ -x .venv/bin/python ] || $(UV) venv -q --python "$(PYTHON)" .venv
+	@[ .venv/pyvenv.cfg -nt .python-version ] || $(UV) venv -q --clear --python "$(PYTHON)" .venv
 	@$(UV) pip sync -q --compile-bytecode --python .venv --require-hashes locks/dev.txt
 	@$(UV) pip install -q --python .venv --no-deps -e . -e packages/moorage-auth
 	@touch $@

@@ -1,4 +1,4 @@
-"""`make demo EXISTING=1`: audit a Keystone that is in use, and manage it with a state file and no daemon.
+"""`make demo DEMO=existing`: audit a Keystone that is in use, and manage it with a state file and no daemon.
 
 The cloud has kolla-ansible's defaults, and its users log in throughout. KEYSTONE=25 runs the oldest supported release.
 KEEP=1 stops before the release, leaves the cloud running and prints how to use it.

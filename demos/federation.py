@@ -1,4 +1,4 @@
-"""`make demo FEDERATION=1`: Keycloak users sign in to Keystone with OpenID Connect and SAML in a headless browser.
+"""`make demo DEMO=federation`: Keycloak users sign in to Keystone with OpenID Connect and SAML in a headless browser.
 
 Starts Keycloak, a TLS gateway, a dashboard and one-machine mode, applies examples/keystone-oidc and
 examples/keystone-saml, and signs in. Saves a screenshot of each page and prints the directory, which SHOTS=FOLDER

@@ -1,4 +1,4 @@
-"""`make demo GLANCE=1`: a service acts for a user at an unmodified Glance, with a real Keystone.
+"""`make demo DEMO=glance`: a service acts for a user at an unmodified Glance, with a real Keystone.
 
 KEEP=1 leaves everything running and prints how to use it.
 """

@@ -1,4 +1,4 @@
-"""`make demo HEAT=1`: an unmodified Heat scales a stack for an absent user, with trusts forbidden in Keystone.
+"""`make demo DEMO=heat`: an unmodified Heat scales a stack for an absent user, with trusts forbidden in Keystone.
 
 KEEP=1 leaves everything running and prints how to use it.
 """

@@ -1,4 +1,4 @@
-"""`make demo HORIZON=1`: a directory user logs in through Horizon, and sees and revokes a grant in a headless browser.
+"""`make demo DEMO=horizon`: a directory user logs in through Horizon, and sees and revokes a grant in a headless browser.
 
 Saves a screenshot of each page and prints the directory, which SHOTS=FOLDER overrides. KEEP=1 leaves everything running and
 prints the address and the login.

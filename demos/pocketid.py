@@ -1,4 +1,4 @@
-"""`make demo POCKETID=1`: the lifecycle of a Pocket-ID client. KEEP=1 leaves it running and prints things to try.
+"""`make demo DEMO=pocketid`: the lifecycle of a Pocket-ID client. KEEP=1 leaves it running and prints things to try.
 
 Starts a fake Pocket-ID (tests/fakes/pocketid, with a working token endpoint) and one-machine mode, applies
 examples/pocketid-client and logs in with the secret that the application would read. Shows creation, rotation with an

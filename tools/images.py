@@ -78,6 +78,7 @@ class Builder:
     base: str = ""
     flags: tuple[str, ...] = ()
     ceph_sources: bytes = b""
+    python_base: str = ""
 
     def tag(self, image: Image) -> str:
         return f"{self.registry}/{image.reference}"
@@ -86,6 +87,7 @@ class Builder:
         sources = self.ceph_sources if image.containerfile.parent.name == "cinder" else b""
         values = {
             "BASE": self.base.replace("{suite}", image.suite),
+            "PYTHON_BASE": self.python_base,
             "APT_OPTIONS": host_apt_options(),
             "APT_SOURCES": b64encode(sources).decode(),
         }
@@ -150,6 +152,7 @@ def main() -> int:
     parser.add_argument("--engine", default="", help=f"default: the first installed of {', '.join(ENGINES)}")
     parser.add_argument("--registry", default="", help="prefix of the image names; default: localhost")
     parser.add_argument("--base", default="", help="a Debian image; default: debian:{suite}-slim")
+    parser.add_argument("--python-base", default="", help="base of the image moorage; default: python:3.14-slim-trixie")
     parser.add_argument("--ceph-sources", default="", help="a deb822 file with apt sources for the image cinder")
     parser.add_argument("--flags", default="", help="further options for the engine's build command")
     parser.add_argument("--push", action="store_true")
@@ -173,7 +176,8 @@ def main() -> int:
         print(f"BASE has no {{suite}}, so it must be Debian 12. Skipping {', '.join(sorted(known.keys() - names))}")
 
     registry = options.registry.rstrip("/") or "localhost"
-    builder = Builder(engine, registry, options.base, tuple(shlex.split(options.flags)), ceph_sources)
+    flags = tuple(shlex.split(options.flags))
+    builder = Builder(engine, registry, options.base, flags, ceph_sources, options.python_base)
     try:
         build_all(builder, [known[name] for name in names], push=options.push)
     except subprocess.CalledProcessError as error:

@@ -158,10 +158,9 @@ def test_an_ordinary_user_installs_and_audits(install, conda, wheel, repository,
 
 
 @pytest.mark.acceptance
-@pytest.mark.parametrize("python", ["3.11", "3.14"])
 @pytest.mark.parametrize("platform", ["aarch64-manylinux_2_34", "aarch64-apple-darwin"])
-def test_the_dependencies_have_wheels_for_arm(platform, python, wheel, tmp_path):
+def test_the_dependencies_have_wheels_for_arm(platform, wheel, tmp_path):
     (tmp_path / "requirements.in").write_text(str(wheel))
-    target = ("--python", sys.executable, "--python-version", python, "--python-platform", platform)
+    target = ("--python", sys.executable, "--python-platform", platform)
     resolved = run(find_uv_bin(), "pip", "compile", *target, "--only-binary", ":all:", "requirements.in", cwd=tmp_path)
     assert "cel-expr-python==" in resolved

@@ -27,29 +27,13 @@ users: [{name: mine, user: {token: mine}}]""",
 SHOWS_A_FAULT = re.compile("DANGEROUS|cannot log in|error:|ChangeHeldBack")
 
 
-@pytest.fixture(params=["system", pytest.param("3.14", marks=pytest.mark.acceptance)])
-def user(request, wheels):
+@pytest.fixture
+def user(wheels):
     with ordinary_user() as user:
-        python = sys.executable
-        if request.param != "system":
-            conda = user.folder / "conda"
-            run(
-                "micromamba",
-                "create",
-                "-qy",
-                "-p",
-                conda,
-                "--override-channels",
-                "-c",
-                "conda-forge",
-                f"python={request.param}",
-            )
-            python = conda / "bin/python"
-
         # One environment for each command, as pipx has it.
         for name, requirement in {"moorage": wheels["moorage"], "openstack": "python-openstackclient"}.items():
             venv = user.folder / name
-            run(find_uv_bin(), "venv", "--python", python, venv)
+            run(find_uv_bin(), "venv", "--python", sys.executable, venv)
             run(find_uv_bin(), "pip", "install", "--compile-bytecode", "--python", venv, requirement)
             user.run(f"mkdir -p .local/bin; ln -s {venv}/bin/{name} .local/bin/")
         user.run("export PATH=~/.local/bin:$PATH")

@@ -6,7 +6,6 @@ import fcntl
 import hashlib
 import shutil
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -14,6 +13,8 @@ from moorage.node.images.store import default_cache
 
 ROOT = Path(__file__).resolve().parents[2]
 UV = ROOT / ".tools" / "bin" / "uv"
+SYSTEM_PYTHON = Path("/usr/bin/python3")
+"""OpenStack's services run on Debian's Python, because they do not support Moorage's yet."""
 
 
 def run(*argv: str | Path) -> None:
@@ -24,7 +25,7 @@ def run(*argv: str | Path) -> None:
 
 def environment(lock: Path, prepare: Callable[[Path], None] = lambda _: None) -> Path:
     """The environment for the current content of `lock`. The first use builds it and passes it to `prepare`."""
-    python = Path(sys.executable).resolve()
+    python = SYSTEM_PYTHON.resolve()
 
     def build(venv: Path) -> None:
         run(UV, "venv", "--python", python, venv)

@@ -63,7 +63,7 @@ class GoModule:
     ldflags: str = ""
     cgo: bool = False
     tool = "go"
-    hint = "Install Go 1.26 or newer"
+    hint = "Install Go 1.27 or newer"
 
     @property
     def bin(self) -> Path:

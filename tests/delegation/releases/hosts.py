@@ -9,7 +9,6 @@ from __future__ import annotations
 import fcntl
 import hashlib
 import shutil
-import sys
 import tomllib
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -17,6 +16,8 @@ from pathlib import Path
 
 from tests.real.wheels import run
 from uv import find_uv_bin
+
+from tests.real.environments import SYSTEM_PYTHON
 
 from moorage.node.images.store import default_cache
 
@@ -65,7 +66,7 @@ class Release:
         """The release's packages for the Python of Keystone's image on Debian 12."""
 
         def install(folder: Path) -> None:
-            options = ("--python", sys.executable, "--python-version", "3.11", "--compile-bytecode")
+            options = ("--python", SYSTEM_PYTHON, "--python-version", "3.11", "--compile-bytecode")
             run(find_uv_bin(), "pip", "sync", *options, "--target", folder, "--require-hashes", self.lock)
 
         return _cached(f"openstack-{self.name}-{hashlib.sha256(self.lock.read_bytes()).hexdigest()[:12]}", install)

@@ -1,6 +1,6 @@
 module moorage.internal/tools/cinder-csi
 
-go 1.26.0
+go 1.27.0
 
 require k8s.io/cloud-provider-openstack v1.36.0
 

@@ -1,6 +1,6 @@
 module moorage.internal/tools/gophercloud-client
 
-go 1.26.0
+go 1.27.0
 
 require github.com/gophercloud/gophercloud/v2 v2.16.0
 

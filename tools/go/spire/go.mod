@@ -1,6 +1,6 @@
 module moorage.internal/tools/spire
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/spiffe/spire/cmd/spire-agent

@@ -1,6 +1,6 @@
 module moorage.internal/tools/terraform-provider-openstack
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/terraform-provider-openstack/terraform-provider-openstack/v3
 

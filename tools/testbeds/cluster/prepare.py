@@ -19,12 +19,14 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parents[2]))
 
 from images import ROOT, Builder, Image, explain, images
+from testbeds.conformance import SERVERS
 
 from moorage.node.images.sources import debian_sources, host_apt_options
 
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:{suite}"
+PYTHON_BASE = "localhost/moorage-test/python:3.14"
 RELEASES = ("b078949", "1aa9512", "c38b39f", "681f8c6", "72ea0cd", "5ec033f", "48cd4ac", "d236467")
 
 
@@ -43,11 +45,21 @@ def build_base(builder: Builder, suite: str) -> None:
         command += [suite, str(root), str(sources)]
         subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-        from_scratch(builder, base, root, "/", "--env", path)
+        add_layer(builder, "scratch", base, root, "/", "--env", path)
 
 
-def from_scratch(builder: Builder, tag: str, source: Path, target: str, *config: str) -> None:
-    container = builder.run("from", "scratch").split()[-1]
+def build_python_base(builder: Builder) -> None:
+    """Make a stand-in for python:3.14-slim-trixie from Debian's stand-in and conda-forge's Python."""
+    if PYTHON_BASE in builder.run("images", "--format", "{{.Name}}:{{.Tag}}").split():
+        return
+
+    print(f"building {PYTHON_BASE}", flush=True)
+    trust = ("--env", "SSL_CERT_FILE=/usr/local/ssl/cacert.pem")
+    add_layer(builder, BASE.format(suite="trixie"), PYTHON_BASE, SERVERS["python"].home, "/usr/local", *trust)
+
+
+def add_layer(builder: Builder, parent: str, tag: str, source: Path, target: str, *config: str) -> None:
+    container = builder.run("from", "--pull-never", parent).split()[-1]
     builder.run("add", container, str(source), target)
     builder.run("config", *config, container)
     builder.run("commit", "--rm", "--timestamp", "0", container, tag)
@@ -79,13 +91,15 @@ def export(builder: Builder, tag: str) -> Path:
 
 def main() -> None:
     flags = os.environ.get("BUILD_FLAGS", "")
-    builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()))
+    builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()), python_base=PYTHON_BASE)
     names = ["moorage", "keystone-trixie"] if os.environ.get("LDAP") else list(images())
     for suite in sorted({images()[name].suite for name in names}):
         build_base(builder, suite)
+    build_python_base(builder)
 
     make = ["make", "--no-print-directory", "-C", str(ROOT), "images", "ENGINE=buildah", f"IMAGES={' '.join(names)}"]
-    subprocess.run([*make, f"REGISTRY={REGISTRY}", f"BASE={BASE}", f"BUILD_FLAGS={flags}"], check=True)
+    bases = [f"BASE={BASE}", f"PYTHON_BASE={PYTHON_BASE}"]
+    subprocess.run([*make, *bases, f"REGISTRY={REGISTRY}", f"BUILD_FLAGS={flags}"], check=True)
 
     print("building the images that only the tests use", flush=True)
     old_operators = [release_image(release) for release in (RELEASES[-1:] if os.environ.get("LDAP") else RELEASES)]
@@ -104,7 +118,7 @@ def main() -> None:
         return
     pause = "localhost/moorage-test/pause:1"
     catatonit = Path(shutil.which("catatonit") or "catatonit").resolve()
-    from_scratch(builder, pause, catatonit, "/pause", "--entrypoint", '["/pause","-P"]', "--user", "65535")
+    add_layer(builder, "scratch", pause, catatonit, "/pause", "--entrypoint", '["/pause","-P"]', "--user", "65535")
     (HOME / "images").mkdir(exist_ok=True)
     current = {export(builder, tag) for tag in (*tags, pause)}
     for stale in set((HOME / "images").iterdir()) - current:

@@ -28,7 +28,7 @@ flock --nonblock 9 || fail "another make cluster is running"
 
 echo "== tools"
 tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables netavark runc
-.venv/bin/python tools/testbeds/conformance.py etcd kubernetes
+.venv/bin/python tools/testbeds/conformance.py etcd kubernetes python
 [ -n "${LDAP:-}" ] || .venv/bin/python tools/testbeds/keycloak.py
 [ -n "${LDAP:-}" ] || .venv/bin/python tools/testbeds/conformance.py gitops gateway-api
 
