@@ -3,8 +3,9 @@ SHELL := /bin/bash -euo pipefail
 .DEFAULT_GOAL := help
 UV := .tools/bin/uv
 PY := .venv/bin/python
-# uv finds this version, and downloads it if the machine lacks it.
-PYTHON ?= $(file <.python-version)
+PYTHON_VERSION := $(file <.python-version)
+# Prefer the system's build, because some tests start it as another user. Otherwise uv finds or downloads one.
+PYTHON ?= $(firstword $(wildcard /usr/bin/python$(PYTHON_VERSION) /usr/local/bin/python$(PYTHON_VERSION)) $(PYTHON_VERSION))
 # One more pytest worker than cores, because workers spend about a third of their time waiting for servers.
 JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
@@ -16,7 +17,7 @@ NOT_UNIT := cli compatibility conformance delegation/integrations docs e2e expor
 # CI installs the wheels only once. `make installed` and `make acceptance` run these files too.
 FURTHER_INSTALLATIONS := bounds first_run pins
 COMPILE = $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url $(if $(UPGRADE),--upgrade)
-COMPILE_OWN = $(COMPILE) --python-version $(file <.python-version)
+COMPILE_OWN = $(COMPILE) --python-version $(PYTHON_VERSION)
 # OpenStack's services run on Debian's Python, because they do not support Moorage's yet.
 COMPILE_OPENSTACK = $(COMPILE) --python-version 3.11
 DIST ?= dist
@@ -36,7 +37,7 @@ JAVA = $(if $(shell command -v java),,default-jre-headless) $(if $(shell command
 NODE := $(if $(shell command -v npm),,npm)
 SIMPLESAMLPHP := php-cgi php-cli php-xml php-mbstring simplesamlphp
 LEMONLDAP := liblemonldap-ng-portal-perl libplack-perl libgd-securityimage-perl libio-string-perl libcrypt-openssl-bignum-perl libimage-magick-perl libstring-random-perl libemail-sender-perl libmime-tools-perl
-TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(UWSGI) $(CEPH_SERVERS) $(SAMBA) $(NODE) $(SIMPLESAMLPHP)
+TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus $(UWSGI) $(CEPH_SERVERS) $(SAMBA) $(NODE) $(SIMPLESAMLPHP)
 DEMO ?= ldap
 DEMO_PACKAGES_ldap := $(PODS) slapd
 DEMO_PACKAGES_active-directory := $(PODS) $(if $(filter 389,$(DIRECTORY)),$(DIRSRV),$(SAMBA))

@@ -1,7 +1,5 @@
 """`python -m bench [benchmark ...]`: run benchmarks and print a table. A full run also writes docs/benchmarks.md."""
 
-from __future__ import annotations
-
 import argparse
 import pickle
 import shutil

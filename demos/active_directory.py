@@ -3,8 +3,6 @@
 The directory is Samba's Active Directory, or 389 Directory Server with DIRECTORY=389. No manifest is edited by hand.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -3,8 +3,6 @@
 Its users log in throughout. KEEP=1 stops before the release, leaves everything running and prints how to use it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

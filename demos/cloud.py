@@ -3,8 +3,6 @@
 KEEP=1 leaves everything running and prints how to use it.
 """
 
-from __future__ import annotations
-
 import sys
 import textwrap
 from contextlib import ExitStack

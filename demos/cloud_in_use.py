@@ -1,7 +1,5 @@
 """The steps that the demos on a cloud in use share."""
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The cloud has kolla-ansible's defaults, and its users log in throughout. KEYSTON
 KEEP=1 stops before the release, leaves the cloud running and prints how to use it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -5,8 +5,6 @@ examples/keystone-saml, and signs in. Saves a screenshot of each page and prints
 overrides. Nothing else is left behind.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import json

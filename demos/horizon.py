@@ -4,8 +4,6 @@ Saves a screenshot of each page and prints the directory, which SHOTS=FOLDER ove
 prints the address and the login.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

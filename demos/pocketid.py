@@ -5,8 +5,6 @@ examples/pocketid-client and logs in with the secret that the application would 
 overlap, repair, a blocked conflict and deletion.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os

@@ -3,8 +3,6 @@
 The provider is the npm package oidc-provider, and a script plays the browser. No manifest is edited by hand.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Output and lifetime of the demos that run real OpenStack services."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shlex
@@ -108,7 +106,7 @@ def run_demo(scenario: Callable[[Path, contextlib.ExitStack], None]) -> None:
     try:
         with contextlib.suppress(KeyboardInterrupt), contextlib.ExitStack() as stack:
             scenario(folder, stack)
-    except (Exception, SystemExit):
+    except Exception, SystemExit:
         print(f"The demo's logs are in {folder}", file=sys.stderr)
         raise
 

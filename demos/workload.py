@@ -3,8 +3,6 @@
 KEEP=1 leaves everything running and prints how to use it.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import subprocess

@@ -6,8 +6,6 @@ Property tests have no deadline and are deterministic, so a commit gives the sam
 `MOORAGE_EXAMPLES=random` to explore new examples.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

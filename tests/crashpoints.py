@@ -10,13 +10,11 @@ fenced through the controller context's `http`. After the last allowed write, ev
 no handler catches, and the run is abandoned. The second run starts with no in-memory state.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager
-from typing import Any, TypeVar
+from typing import Any
 
 from aiohttp.abc import AbstractResolver
 from tests.real.prepared_apiserver import cache_source
@@ -32,8 +30,6 @@ from moorage.runtime.lazy_cache import LazyReflector, NotLoaded
 from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import ControllerSpec, Event
-
-Env = TypeVar("Env")
 
 
 class Killed(BaseException):
@@ -54,10 +50,10 @@ class Fence:
         self.writes += 1
 
 
-Drive = Callable[[Env, Fence], Awaitable[None]]
+type Drive[Env] = Callable[[Env, Fence], Awaitable[None]]
 
 
-async def every_crash_point(
+async def every_crash_point[Env](
     fresh: Callable[[], AbstractAsyncContextManager[Env]],
     drive: Callable[[Env, Fence], Awaitable[None]],
     state: Callable[[Env], Awaitable[Any]],
@@ -81,7 +77,7 @@ async def every_crash_point(
     return fence.writes
 
 
-async def _run_until_crash(drive: Callable[[Env, Fence], Awaitable[None]], env: Env, fence: Fence) -> None:
+async def _run_until_crash[Env](drive: Callable[[Env, Fence], Awaitable[None]], env: Env, fence: Fence) -> None:
     run = asyncio.ensure_future(drive(env, fence))
     crash = asyncio.ensure_future(fence.killed.wait())
     await asyncio.wait({run, crash}, return_when=asyncio.FIRST_COMPLETED)

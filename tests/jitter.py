@@ -4,8 +4,6 @@ On an idle machine, responses, timers and cancellations arrive in separate loop 
 delays make them coincide. This costs time but no CPU, so use many workers.
 """
 
-from __future__ import annotations
-
 import random
 import selectors
 import time

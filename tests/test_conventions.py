@@ -1,7 +1,5 @@
 """Conventions that hold for every source or test file."""
 
-from __future__ import annotations
-
 import ast
 import re
 from importlib.machinery import PathFinder

@@ -4,8 +4,6 @@ A test names an ID with `@pytest.mark.case("B09")`, and a case folder with `case
 on an unknown ID, and on one without a test. Add no more IDs: name a new test after the behavior that it checks.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

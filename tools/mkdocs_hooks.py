@@ -5,8 +5,6 @@ values. The files in DOWNLOADS are copied. Links to other source files, which th
 paths.
 """
 
-from __future__ import annotations
-
 import html
 import os
 import posixpath

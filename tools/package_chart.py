@@ -1,7 +1,5 @@
 """Package the Helm chart (`make dist`). With a registry, its default image is the one that `make images` pushes."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import shutil

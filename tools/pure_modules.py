@@ -4,8 +4,6 @@ A module is pure if it is in a base layer, or if its name says that it validates
 So is every module of a system that a pure module imports, unless `MIXED` lists it.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 

@@ -1,7 +1,5 @@
 """Resident memory of `moorage up` when idle, and with 20,000 objects compared with kube-apiserver holding as many."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Also measures writes per disk sync, delivery to watchers and startup time with many objects.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

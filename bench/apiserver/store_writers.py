@@ -3,8 +3,6 @@
 Takes {folder, sync_ms, writers, seconds} and prints JSON {done, commits, per_sync}.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -5,8 +5,6 @@ duplicate objects and resourceVersions that do not increase. Exits when every wa
 after the last event.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -6,8 +6,6 @@ counts CPU time from the first create until the Cinder lists every service as re
 seconds, in which each backend is reconciled and its monitor polled twice. Writes are read from the server's audit log.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections import Counter

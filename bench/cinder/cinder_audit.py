@@ -4,8 +4,6 @@ Each run is a whole process against a fake Cinder with the default page of 1,000
 One volume in a hundred is stuck.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.cinder.audit.fake_cinder import FakeCinder

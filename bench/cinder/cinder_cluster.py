@@ -1,7 +1,5 @@
 """Manifests for the Cinder benchmark, and a stand-in for the kubelet and the pods that it would run."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import random

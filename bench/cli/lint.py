@@ -5,8 +5,6 @@ The RBD backends also share their Ceph user and key. Documents that cause a warn
 RBD backends with the same user and different keys.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from pathlib import Path

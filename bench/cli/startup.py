@@ -4,8 +4,6 @@ Each is measured as a user would run it: a whole process, with warm file caches.
 also compared with release 0.5.0, the first two on an empty machine.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

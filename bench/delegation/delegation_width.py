@@ -3,8 +3,6 @@
 Each run is a whole process, without its server. `grant list` runs against a real service and a real Keystone.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sqlite3

@@ -1,7 +1,5 @@
 """Ory Hydra on PostgreSQL, with one client that authenticates with `private_key_jwt` and gets ES256 access tokens."""
 
-from __future__ import annotations
-
 import secrets
 import subprocess
 import time

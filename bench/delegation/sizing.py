@@ -1,7 +1,5 @@
 """Extrapolate the delegation service's measured costs to an example cloud."""
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Sequence
 from pathlib import Path

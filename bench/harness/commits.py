@@ -4,8 +4,6 @@ The same benchmark code measures both sources in turn, each time in a new proces
 are compared. Both use this checkout's dependencies. A benchmark can import only the names that both sources have.
 """
 
-from __future__ import annotations
-
 import compileall
 import json
 import os

@@ -1,7 +1,5 @@
 """Find out when an operator has finished its work, by the same rule for every operator."""
 
-from __future__ import annotations
-
 import time
 
 from bench.harness.machine import cpu_seconds

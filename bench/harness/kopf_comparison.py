@@ -5,8 +5,6 @@ Objects are created while the operator runs. CPU time counts from before the fir
 the operator is idle, as `idle.py` defines it. A run fails if a side left out any of its work.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shlex

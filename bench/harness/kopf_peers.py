@@ -1,7 +1,5 @@
 """The settings and status fields that all kopf operators of the benchmarks share."""
 
-from __future__ import annotations
-
 import logging
 from datetime import UTC, datetime
 from typing import Any

@@ -5,8 +5,6 @@ to each request. Prints JSON {done, failed, seconds, cpu, p50, p99, first_error}
 bodies are not decoded. The time starts after the handshakes, which would take much of a short run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import resource

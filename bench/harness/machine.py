@@ -1,7 +1,5 @@
 """Read facts about this machine and its processes from /proc and package metadata."""
 
-from __future__ import annotations
-
 import os
 import platform
 import subprocess

@@ -4,8 +4,6 @@ Takes {kubeconfig, namespace, ready, controllers}, where `controllers` lists mod
 `ready` once running. Services have loopback addresses here, so their names resolve as in one-machine mode.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

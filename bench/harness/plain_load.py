@@ -4,8 +4,6 @@ Takes {host, port, request, concurrency, seconds} and prints JSON {done, failed,
 200 or 201 count.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -1,13 +1,8 @@
 """Immutable settings shared by all benchmarks of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
-
-Side = TypeVar("Side")
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +43,6 @@ class Plan:
         return max(10, int(full_size * self.scale))
 
 
-def alternated(sides: Sequence[Side], repetition: int) -> Sequence[Side]:
+def alternated[Side](sides: Sequence[Side], repetition: int) -> Sequence[Side]:
     """Reverse the order in every second repetition, so that a drift in the machine's speed favours no side."""
     return sides[::-1] if repetition % 2 else sides

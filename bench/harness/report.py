@@ -1,7 +1,5 @@
 """Write a run's results: the figures that size a deployment to docs/benchmarks.md, and every goal to bench/results.md."""
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Measure the CPU time and peak memory of a whole command, and compare audits of two sizes."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -5,8 +5,6 @@ revision} to `ready` with the suffix `.stats`. `sync_ms` delays each commit befo
 wraps the commit function for this, and the store's code is unchanged.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

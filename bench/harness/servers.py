@@ -1,7 +1,5 @@
 """Context managers for the API servers being compared: Moorage's, and kube-apiserver with an etcd that syncs to disk."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Run modules of this package as subprocesses that take and print JSON, and stop them by PID."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Benchmark results, formatted as plain text or Markdown."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """An API server's address, CA and credentials, read from a kubeconfig and passed to load generators as JSON."""
 
-from __future__ import annotations
-
 import base64
 import ssl
 from dataclasses import asdict, dataclass

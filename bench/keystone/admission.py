@@ -5,8 +5,6 @@ baseline is a recorded figure: the peer's Go webhook, which lists siblings from 
 980 reviews/s on two such cores. Its p99 was not recorded.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import uuid

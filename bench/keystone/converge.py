@@ -10,8 +10,6 @@ check the rollout, probe the directory, look up a user and their groups, and rep
 See harness/kopf_comparison.py for the measurement, and profiles/operators.md for the profile.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import random

@@ -4,8 +4,6 @@ Each run is a whole process against OpenLDAP, through a relay that counts its re
 one group, and that one is in a nested group. Keystone is simulated.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import AsyncIterator, Sequence

@@ -14,8 +14,6 @@ session in the cache instead of the cookie adds 40 µs, and stripping cookies ch
 Bearer tokens are not cached and each one needs a request to the provider, so their rate is also reported.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ssl

@@ -4,8 +4,6 @@ Each run is a whole process against a stub Keystone. Half of the backends are LD
 adopted, and the others are new. Their directory refuses connections.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

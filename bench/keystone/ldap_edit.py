@@ -1,7 +1,5 @@
 """Time from applying a good LDAP edit until the user whom it admits logs in, with real Keystone and OpenLDAP."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

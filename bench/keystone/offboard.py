@@ -5,8 +5,6 @@ The user who leaves is a federated administrator, and is found by name.
 The fake returns all users at once. A Keystone that pages its lists needs one more request for each page.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -7,8 +7,6 @@ and probes no directory.
     BENCH_KEYSTONE=http://ADDRESS:5000/v3 python -m kopf run --namespace NAMESPACE bench/keystone/peer_kopf.py
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import kopf

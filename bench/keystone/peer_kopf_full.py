@@ -8,8 +8,6 @@ It omits the work that causes no request here, such as rendering the file to com
 between backends. Its probe never binds, because the benchmark's directory refuses connections.
 """
 
-from __future__ import annotations
-
 import asyncio
 from http import HTTPStatus
 from typing import Any

@@ -1,7 +1,5 @@
 """The code that both kopf operators for backends share. Importing it registers their common handlers."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Measured in-process after a warm-up run.
 """
 
-from __future__ import annotations
-
 import time
 
 from tests.keystone.service.attached_backends import FIFTY_BACKENDS, SETTINGS

@@ -1,7 +1,5 @@
 """Requests per backend until it is Ready, and in a steady-state reconcile, counted against a stub Keystone."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Run the operator with OIDC backends of a stub cloud, each with an issuer of its own."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

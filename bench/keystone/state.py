@@ -5,8 +5,6 @@ refuses the command's connections, so only Keystone looks the groups up. Both va
 The benchmark fails if an apply without a change writes to Keystone or to the state file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 Takes {address, port, ready}. On SIGUSR1 it writes the counts of the operator's work to `ready` with the suffix `.stats`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

@@ -3,8 +3,6 @@
 Takes {socket, ready}. Serves `200 OK` on a Unix socket with one connection per request, as uWSGI does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

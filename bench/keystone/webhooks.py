@@ -4,8 +4,6 @@ Takes {kubeconfig, bind, certificates, siblings, ready}. Writes `ready` once the
 `siblings` backends.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

@@ -5,8 +5,6 @@ Each figure is one whole process, without its servers. The usual input meets a t
 limits. The audit runs first, so Keystone's caches are cold. Each size runs once, because the large audit takes minutes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from itertools import cycle, islice

@@ -4,8 +4,6 @@ An edit changes the callback URL of a random client, without waiting for earlier
 until a watch shows Ready for the new generation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import statistics

@@ -9,8 +9,6 @@ idle. The benchmark then edits five clients per second for 20 s, as `edits.py` d
 resync. A run fails if a side left out any of its work.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import defaultdict

@@ -8,8 +8,6 @@ and the status, and emits one Event.
     BENCH_POCKETID=http://... BENCH_API_KEY=... python -m kopf run --namespace NAMESPACE bench/pocketid/peer_kopf.py
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import kopf

@@ -7,8 +7,6 @@ all of them share, at Moorage's interval.
 It omits the work that causes no request here, such as looking for conflicts between resources and scheduling rotations.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The code that both kopf operators for OIDC clients share. Importing it registers their common handlers."""
 
-from __future__ import annotations
-
 import base64
 import os
 import ssl

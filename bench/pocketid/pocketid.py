@@ -8,8 +8,6 @@ peer also probe the instance, list the existing clients, watch the Secrets and w
 See harness/kopf_comparison.py for the measurement, and profiles/operators.md for the profile.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """A subprocess that serves the fake Pocket-ID on loopback. Takes {port, ready}."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

@@ -7,8 +7,6 @@ revisions added to the API server's store.
 See profiles/operators.md for the profile.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -9,8 +9,6 @@ At the larger size, Moorage then gets 20 s of edits from the moment a restarted 
 20 s while a second Pocket-ID, whose 100 clients were all just edited, accepts connections and never responds.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

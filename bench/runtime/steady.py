@@ -8,8 +8,6 @@ Keystone, and are measured for one probe interval. The other two workloads are t
 `cinder` and `resync`. Memory is the RSS at the end, or its peak for Cinder. Release 0.4.0 had no health verdicts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

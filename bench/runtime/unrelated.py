@@ -5,8 +5,6 @@ peak RSS minus its peak on the empty cluster: after it watched the Secrets being
 kube-apiserver made it list them again, and after its own restart.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

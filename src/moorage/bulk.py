@@ -1,7 +1,5 @@
 """Run a command on many objects, and end it with an error that lists those that remain."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Bounded reads and atomic writes. Any layer may import this module; it is outside `core`, which does no I/O."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

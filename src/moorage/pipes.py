@@ -3,8 +3,6 @@
 Later output is discarded, so the command does all of its work and exits with its own status.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import stat
@@ -21,7 +19,7 @@ class _Pipe(io.FileIO):
     def write(self, data: ReadableBuffer, /) -> int:
         try:
             return super().write(data)
-        except (BrokenPipeError, ConnectionResetError):  # some shells use sockets as pipes
+        except BrokenPipeError, ConnectionResetError:  # some shells use sockets as pipes
             self.has_reader = False
             return memoryview(data).nbytes
 
@@ -49,6 +47,6 @@ def _tolerant(stream: TextIO) -> TextIO:
 def _is_pipe(stream: TextIO) -> bool:
     try:
         mode = os.fstat(stream.fileno()).st_mode
-    except (AttributeError, OSError):  # the caller closed the stream, or replaced it with one in memory
+    except AttributeError, OSError:  # the caller closed the stream, or replaced it with one in memory
         return False
     return stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode)

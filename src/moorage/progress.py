@@ -1,17 +1,13 @@
 """Show the progress of a long run on a terminal."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sized
 from contextlib import ExitStack, contextmanager
 from itertools import count
 from time import monotonic
-from typing import Final, TypeVar
+from typing import Final
 
 import click
-
-T = TypeVar("T")
 
 DELAY_SECONDS: Final = 1.0
 """A shorter run shows nothing."""
@@ -58,7 +54,7 @@ def counting(label: str, total: int | None = None, unit: int = 1) -> Iterator[Ca
         yield advance
 
 
-def tracked(label: str, items: Iterable[T]) -> Iterator[T]:
+def tracked[T](label: str, items: Iterable[T]) -> Iterator[T]:
     """Yield the items, and count them in a progress bar."""
     with counting(label, len(items) if isinstance(items, Sized) else None) as advance:
         for item in items:

@@ -4,41 +4,35 @@ A failure is logged when it happens. `supervise` then restarts the work. After `
 awaits it, which makes the failure fatal, or starts it again when it is next needed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import structlog
 
 from moorage.core.backoff import Backoff
 from moorage.core.errors import MoorageError
 
-T = TypeVar("T")
 _RESTART: Final = Backoff(base=0.1, cap=30.0)
 _log = structlog.get_logger(__name__)
 
 
-def supervise(work: Callable[[], Awaitable[T]], name: str) -> asyncio.Task[T]:
+def supervise[T](work: Callable[[], Awaitable[T]], name: str) -> asyncio.Task[T]:
     """Start a task that repeats `work` after each failure."""
     return spawn(restarting(work), name)
 
 
-def spawn(work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
+def spawn[T](work: Coroutine[Any, Any, T], name: str) -> asyncio.Task[T]:
     """Start a task that runs `work` once."""
     task = asyncio.create_task(work, name=name)
     task.add_done_callback(_log_outcome)
     return task
 
 
-async def restarting(work: Callable[[], Awaitable[T]]) -> T:
-    """Repeat `work` with backoff until it returns or this task is cancelled.
-
-    Use it inside a TaskGroup, not around one: before Python 3.13, a failed group leaves its task marked as cancelled.
-    """
+async def restarting[T](work: Callable[[], Awaitable[T]]) -> T:
+    """Repeat `work` with backoff until it returns or this task is cancelled."""
     task = asyncio.current_task()
     failures = 0
     assert task is not None

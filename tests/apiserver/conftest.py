@@ -1,7 +1,5 @@
 """Fixtures that run the embedded API server in the test's event loop, and a minimal JSON client."""
 
-from __future__ import annotations
-
 import base64
 import io
 import json

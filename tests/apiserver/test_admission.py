@@ -1,7 +1,5 @@
 """Admission webhooks, in process and over HTTPS: failure policy, dry run and selectors."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Only the `binding` subresource assigns a pod to a node."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

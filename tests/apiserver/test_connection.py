@@ -1,7 +1,5 @@
 """The listener and the API server's HTTP adapter, tested with raw bytes."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """Acknowledged writes survive a SIGKILL of the server, and a full disk rejects new ones."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal
@@ -91,7 +89,7 @@ async def _write_until_killed(
                 try:
                     async with session.post(url + CONFIG_MAPS, json=config_map(name, k="v")) as response:
                         body = await response.json()
-                except (aiohttp.ClientError, OSError, asyncio.IncompleteReadError):
+                except aiohttp.ClientError, OSError, asyncio.IncompleteReadError:
                     return
                 assert response.status == 201, body
                 done[name] = int(body["metadata"]["resourceVersion"])

@@ -1,7 +1,5 @@
 """Object creation. The shape cache, which speeds up similar objects, must never change a response."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Store formats, damaged files and certificate renewal."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sqlite3

@@ -1,7 +1,5 @@
 """Full and read-only disks, existing data directories and shrinking the store file."""
 
-from __future__ import annotations
-
 import sqlite3
 from pathlib import Path
 

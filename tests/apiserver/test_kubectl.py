@@ -1,7 +1,5 @@
 """The real kubectl works against the embedded server as it does against Kubernetes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

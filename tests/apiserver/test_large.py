@@ -1,7 +1,5 @@
 """Large objects are processed off the event loop, so they do not block small requests."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

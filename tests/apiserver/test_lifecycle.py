@@ -1,7 +1,5 @@
 """Garbage collection, and the lifecycles of namespaces, CRDs, events and Services."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Protobuf request bodies are decoded, and invalid ones raise ValueError."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.apiserver.protobuf import decode

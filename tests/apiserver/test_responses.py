@@ -1,7 +1,5 @@
 """Responses that the recorded scenarios do not cover: error precedence, odd paths, continue tokens and warnings."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

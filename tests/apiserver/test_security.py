@@ -1,7 +1,5 @@
 """Authentication, authorization, audit logging and limits."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

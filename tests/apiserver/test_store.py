@@ -1,7 +1,5 @@
 """The store: group commit, ordering, disk errors, history and compaction."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """After any sequence of writes, deletes, compactions and restarts, the store matches a model at every revision."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Watches resume from any retained revision without gaps, and slow watchers are disconnected."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -24,7 +24,7 @@ class Backup:
     service: str | None = None
     service_metadata: str | None = None
     snapshot_id: str | None = None
-    parent: "Backup | None" = None
+    parent: Backup | None = None
     created_at: datetime.datetime = START
     deleted: bool = False
     saves: int = 0

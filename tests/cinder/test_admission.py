@@ -3,8 +3,6 @@
 A case lists the field paths of its `errors` and `warnings`, and `asserts` holds words from one of their messages.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

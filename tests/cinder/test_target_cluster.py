@@ -1,7 +1,5 @@
 """Both Cinder controllers with a management cluster and a target cluster."""
 
-from __future__ import annotations
-
 import base64
 from datetime import timedelta
 

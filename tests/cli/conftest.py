@@ -1,7 +1,5 @@
 """Fixtures that run the command line, and an API server for the commands that need one."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Helpers for the command-line tests."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

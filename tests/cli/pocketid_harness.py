@@ -4,8 +4,6 @@ It has clients of every type, groups, APIs, users, LDAP-managed objects and secr
 that must never be printed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -3,8 +3,6 @@
 Do not use this to test startup itself (tests/cli/test_startup.py) or for long-running commands (`up`, `run`).
 """
 
-from __future__ import annotations
-
 import atexit
 import json
 import os

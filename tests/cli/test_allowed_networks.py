@@ -1,7 +1,5 @@
 """Validation of `--federation-metadata-allow-cidrs` in `moorage run` and `moorage up`."""
 
-from __future__ import annotations
-
 import pytest
 from tests.cli.conftest import Run
 

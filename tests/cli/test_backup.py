@@ -1,7 +1,5 @@
 """`moorage backup` and `moorage restore` on small data directories. tests/e2e/one_machine restores a real Keystone."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import os

@@ -1,7 +1,5 @@
 """The commands on Cinder resources. No controller runs: the tests write the statuses."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

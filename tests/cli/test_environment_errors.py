@@ -1,7 +1,5 @@
 """Commands report missing permissions and I/O failures in one sentence."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

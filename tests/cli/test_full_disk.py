@@ -1,7 +1,5 @@
 """`moorage status` reports a full disk, which blocks new logins even when every resource is ready."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.cli import status

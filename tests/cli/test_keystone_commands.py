@@ -1,7 +1,5 @@
 """`moorage keystone credentials` and `manage` against an API server that has no controllers and cluster-like Services."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Shutdown of one-machine mode."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from unittest.mock import AsyncMock

@@ -1,7 +1,5 @@
 """Reading manifest files, with errors that name the file, line and column."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

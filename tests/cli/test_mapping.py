@@ -1,7 +1,5 @@
 """`moorage mapping test` predicts the result of a mapping, with the expected output and exit codes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`moorage migrate check` on the embedded API server, under another operator's looser CRDs."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

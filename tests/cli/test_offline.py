@@ -1,7 +1,5 @@
 """lint, render, explain and crds work on files alone, with the expected output and exit codes."""
 
-from __future__ import annotations
-
 import json
 import stat
 

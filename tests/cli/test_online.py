@@ -1,7 +1,5 @@
 """status, tree, wait, diff and support-bundle against an API server without controllers."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import tarfile

@@ -1,7 +1,5 @@
 """The general commands and the metrics on Pocket-ID resources, in one-machine mode."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import urllib.request

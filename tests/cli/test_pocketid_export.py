@@ -1,7 +1,5 @@
 """`moorage pocketid export` and `orphans` against a populated server."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

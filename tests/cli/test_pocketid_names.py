@@ -1,7 +1,5 @@
 """Names of exported manifests are valid, unique and stable."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Error messages, suggested fixes and exit codes of `moorage pocketid`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`moorage up --publish` and `--print-unit`."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

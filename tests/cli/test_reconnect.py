@@ -1,7 +1,5 @@
 """`wait` and `status --watch` outlast a restart of the API server."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from contextlib import AsyncExitStack

@@ -1,7 +1,5 @@
 """A support bundle hides secrets in objects and logs, and keeps the rest."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any

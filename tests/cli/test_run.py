@@ -1,7 +1,5 @@
 """`moorage run` as a process."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

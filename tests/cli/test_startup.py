@@ -1,7 +1,5 @@
 """`moorage lint` and `moorage --help` start quickly because they import little."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

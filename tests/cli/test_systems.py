@@ -1,7 +1,5 @@
 """The registry of systems lists every kind, and imports each system only on demand."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Start-up of `moorage up`: its first line, the data directory's mode and its errors."""
 
-from __future__ import annotations
-
 import socket
 import stat
 from pathlib import Path

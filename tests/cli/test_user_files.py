@@ -1,7 +1,5 @@
 """lint and render on files as people keep them: GitOps folders, other encodings, typos and placeholders."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Waiting for an object misses no change between two requests."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from typing import Any

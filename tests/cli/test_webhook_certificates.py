@@ -1,7 +1,5 @@
 """`moorage run --webhook-certificates`: the files of somebody else, served as they are."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import sys

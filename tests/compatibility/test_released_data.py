@@ -1,7 +1,5 @@
 """`moorage up` on the data directories and backups of earlier releases. `tools/generators/data_fixture.py` records them."""
 
-from __future__ import annotations
-
 import json
 import signal
 import sys

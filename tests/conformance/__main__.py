@@ -3,8 +3,6 @@
 SERVER is `real` (also records the responses) or `ours` (also compares them with the recording).
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Compare two servers' recorded responses offline, allowing the differences listed in `accepted.yaml`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

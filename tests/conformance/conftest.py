@@ -1,7 +1,5 @@
 """Server fixtures, started once per worker, and the final summary of differences."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

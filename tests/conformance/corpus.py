@@ -1,7 +1,5 @@
 """The numbered cases of the Keystone admission corpus, in the order in which they are applied."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ Hook fields: allowed (default true), message, code, reason, causes, patch (list)
 one per call).
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

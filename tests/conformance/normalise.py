@@ -4,8 +4,6 @@ Each becomes a placeholder such as `<uid 1>`. A value keeps its placeholder thro
 owner references are still compared.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

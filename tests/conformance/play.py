@@ -1,7 +1,5 @@
 """Run one case against one server and return a normalised `Record` per step. Comparison happens elsewhere."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

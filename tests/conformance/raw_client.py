@@ -1,7 +1,5 @@
 """A minimal HTTPS client that sends requests verbatim and returns responses and watch events uninterpreted."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl
@@ -124,7 +122,7 @@ class RawClient:
                 response = self._send(connection, request)
                 text = response.read().decode(errors="replace")
                 break
-            except (http.client.HTTPException, ConnectionError):
+            except http.client.HTTPException, ConnectionError:
                 connection.close()
                 if attempt == 2:
                     raise

@@ -22,8 +22,6 @@ Options:
     expect: the status that the real server must return, as a check on the scenario itself.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Mapping

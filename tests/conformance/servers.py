@@ -1,7 +1,5 @@
 """Context managers that start the real or the embedded API server together with a webhook server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -4,8 +4,6 @@ The chart is the `deploy` directory. Its CRDs, RBAC and webhooks are the files t
 cannot differ.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

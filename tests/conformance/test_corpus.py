@@ -1,7 +1,5 @@
 """Apply manifests as a user would: the 44 files of the Keystone admission corpus in order, and Cinder's examples."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Run each area against both servers and re-record the real server's responses."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """The embedded server's responses match the real server's recorded ones. Does not need Go."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import asdict

@@ -1,7 +1,5 @@
 """Tests of the suite itself: equal values get equal placeholders, and no difference is missed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

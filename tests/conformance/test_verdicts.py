@@ -1,7 +1,5 @@
 """Both servers accept Moorage's CRDs and give the same verdicts on the whole admission corpus."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Moorage parses plain YAML scalars as the real kubectl does."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Each `tests/cases/*/admission/<case>/given.yaml` yields a `Verdict`: admitted or
 servers, the suite's HTTPS server runs the product's own webhook code.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Which addresses and ports a user-supplied URL may connect to (SSRF protection)."""
 
-from __future__ import annotations
-
 import ipaddress
 
 import pytest

@@ -1,7 +1,5 @@
 """Conditions are merged as Kubernetes users expect."""
 
-from __future__ import annotations
-
 from moorage.core.conditions import aggregate, false, find, from_wire, merge, true
 
 THEN, NOW = "2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"

@@ -1,7 +1,5 @@
 """Parsing of cron expressions, and schedules on days when daylight saving time changes."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from itertools import islice
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Parsing of Kubernetes durations, quantities, names and selectors."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 

@@ -1,7 +1,5 @@
 """Resource paths, owner references, digests, secret text and errors."""
 
-from __future__ import annotations
-
 import pickle
 
 import pytest

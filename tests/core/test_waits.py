@@ -1,7 +1,5 @@
 """Parsing of the Retry-After header."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """YAML is parsed as Kubernetes parses it, and dangerous input is refused with its position."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Plain YAML scalars, and the values that kubectl reads them as."""
 
-from __future__ import annotations
-
 SCALARS: dict[str, object] = {
     **dict.fromkeys(("y", "Y", "yes", "on", "TRUE"), True),
     **dict.fromkeys(("n", "N", "No", "OFF"), False),

@@ -3,8 +3,6 @@
 A YAML block whose first line is a file name, as in `# rbd.yaml`, becomes a command that saves it under that name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

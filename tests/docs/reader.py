@@ -4,8 +4,6 @@ A failed command raises AssertionError with its output. If kubectl is not instal
 Kubernetes that use it are skipped.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

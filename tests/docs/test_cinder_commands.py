@@ -1,7 +1,5 @@
 """Run the commands of the Cinder pages against `moorage up` and a real Ceph cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 

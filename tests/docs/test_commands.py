@@ -4,8 +4,6 @@ Paths and the LDAP address are substituted. test_federated_commands.py and test_
 federation and Pocket-ID pages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

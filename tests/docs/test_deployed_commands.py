@@ -1,7 +1,5 @@
 """Run the commands of the pages on deploying Pocket-ID against `moorage up`, and check that every reason is listed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -3,8 +3,6 @@
 Between commands, the tests perform the page's manual steps: registering the service provider and signing in.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Links between pages, including anchors, resolve."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

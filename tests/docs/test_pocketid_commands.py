@@ -4,8 +4,6 @@ The fake's address replaces the documented one. Between commands, the tests chec
 nothing, the stored secret gets a token, rotation creates a new secret and deletion removes the client.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Iterator

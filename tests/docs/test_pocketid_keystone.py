@@ -4,8 +4,6 @@ The operator reaches the fake over plain HTTP, as inside a cluster. Users and th
 is the issuer.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

@@ -1,7 +1,5 @@
 """The index of reasons is complete, and follows the tables that explain them."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The guides work after a plain install, which has no folder of examples."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

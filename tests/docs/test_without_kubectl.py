@@ -1,7 +1,5 @@
 """Guides that apply to one-machine mode need no kubectl."""
 
-from __future__ import annotations
-
 import re
 
 from tests.docs.commands import PAGES, ROOT

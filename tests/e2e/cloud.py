@@ -3,8 +3,6 @@
 Waits are driven by watches, not timers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -3,8 +3,6 @@
 Do not add fields here: the tests must cover what users copy.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime

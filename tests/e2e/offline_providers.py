@@ -3,8 +3,6 @@
 They use explicit endpoints or inline metadata, at a loopback address that the operator is not allowed to contact.
 """
 
-from __future__ import annotations
-
 import aiohttp
 import yaml
 from tests.e2e.cloud import BACKEND, KEYSTONE, Cloud, holds

@@ -1,7 +1,5 @@
 """Write a deployment's current configuration, and install an export in it as the instructions say."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

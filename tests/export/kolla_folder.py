@@ -1,7 +1,5 @@
 """The inputs of a kolla-ansible cloud with a directory and a provider, on a host that runs no Keystone."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Manifests of an existing cloud, and `moorage export` on them."""
 
-from __future__ import annotations
-
 import base64
 import json
 import struct

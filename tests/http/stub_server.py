@@ -1,7 +1,5 @@
 """A loopback HTTP server that sends scripted responses."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ssl

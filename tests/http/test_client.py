@@ -1,7 +1,5 @@
 """The API client's requests, retries, limits and leadership fence."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gzip
@@ -61,7 +59,7 @@ class ScriptedServer:
                 if response is None:
                     return
                 writer.write(response)
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             pass
         finally:
             writer.close()

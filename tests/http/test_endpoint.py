@@ -1,7 +1,5 @@
 """Connection pooling and response parsing for one server."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import socket
@@ -47,7 +45,7 @@ async def serving(handler: Handler) -> AsyncIterator[Pool]:
             while True:
                 pool.asked.append(await reader.readuntil(b"\r\n\r\n"))
                 await handler(reader, writer)
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             pass
         finally:
             writer.close()

@@ -1,7 +1,5 @@
 """The fast JSON encoder and decoder agree with the standard library."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

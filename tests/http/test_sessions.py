@@ -1,7 +1,5 @@
 """HTTP sessions, and resolving Service names in one-machine mode."""
 
-from __future__ import annotations
-
 import socket
 from typing import Any
 

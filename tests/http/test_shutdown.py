@@ -1,7 +1,5 @@
 """A listener can be stopped at any moment without leaking sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

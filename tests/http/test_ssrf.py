@@ -1,7 +1,5 @@
 """The SSRF-protected fetch, against servers on loopback."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import ssl

@@ -1,7 +1,5 @@
 """Golden cases: `given.yaml` is the input and `want/` the expected output, which `--update-cases` rewrites."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The reference lists every reason that appears in a golden case."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import ModuleType
 from typing import Any

@@ -1,7 +1,5 @@
 """Generation and validation of the SAML key pair."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """The host that tools/testbeds/kolla runs. The tests run outside it, and send every command through enter.sh."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

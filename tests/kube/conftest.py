@@ -1,7 +1,5 @@
 """A scriptable server, for failures that a correct API server never produces."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 

@@ -1,7 +1,5 @@
 """A TCP proxy that simulates network faults: it can stall or cut its connections."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

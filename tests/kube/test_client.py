@@ -1,7 +1,5 @@
 """The Kubernetes client against busy, broken and misbehaving servers. tests/runtime covers correct ones."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections import Counter

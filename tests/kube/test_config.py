@@ -1,7 +1,5 @@
 """Kubeconfig files, credential plugins and in-cluster service accounts."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """Proxies: which one a kubeconfig selects, and requests to the embedded API server through one."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """Run a real API server, node and pod sandboxes in the test's temporary directory."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """Pod commands, status checks and set-up steps that the node tests share."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A node that starts on damaged state files."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The Service forwarder, session affinity, address pools and hosts files."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

@@ -1,7 +1,5 @@
 """Images: recipes, references, builds, and the Containerfiles made from the same recipes."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

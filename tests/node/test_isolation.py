@@ -1,7 +1,5 @@
 """Pods are isolated from the host and from each other. No test here writes to a kernel setting."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

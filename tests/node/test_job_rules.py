@@ -1,7 +1,5 @@
 """Decisions of the Job and CronJob controllers."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The Keystone image, built for real and run as the service's pods run it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

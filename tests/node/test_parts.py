@@ -1,7 +1,5 @@
 """Unit tests of container logs, cgroups, sandbox arguments, pod templates and pod status."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """When a non-root user runs `moorage up`, pods run as that user and kernel files are still masked."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

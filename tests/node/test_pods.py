@@ -1,7 +1,5 @@
 """Pods in sandboxes: their environment, startup, restarts and shutdown."""
 
-from __future__ import annotations
-
 import json
 import os
 import uuid

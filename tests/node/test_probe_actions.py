@@ -1,7 +1,5 @@
 """Single attempts of an HTTPS probe."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Pods across restarts and crashes of the node."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

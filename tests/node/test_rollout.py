@@ -1,7 +1,5 @@
 """Decisions of the Deployment controller: sizes, revisions, history, status."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

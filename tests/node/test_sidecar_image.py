@@ -3,8 +3,6 @@
 Rollouts lose no request although the port changes, and requests in flight finish when a pod is deleted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The contents of volumes, and how they are updated in running containers."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

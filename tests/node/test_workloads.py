@@ -1,7 +1,5 @@
 """Deployments, Jobs, CronJobs and Services on a real node."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import re

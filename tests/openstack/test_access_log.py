@@ -1,7 +1,5 @@
 """The access log of a real uWSGI, started with the pods' command."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Run objects of the Pocket-ID kinds through defaulting and admission, without an API server."""
 
-from __future__ import annotations
-
 import copy
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The methods and set-up that the instance, client and lifecycle harnesses share."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Mapping
 from typing import Any

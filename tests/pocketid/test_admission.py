@@ -1,7 +1,5 @@
 """Admission of the five Pocket-ID kinds, in the API server's order: defaults, schema, CEL, then the webhook."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The index keys by which admission finds siblings cover every conflict that its rules can report."""
 
-from __future__ import annotations
-
 import itertools
 from importlib import import_module
 from typing import Any

@@ -1,7 +1,5 @@
 """Selecting an object's instance by labels and `allowedNamespaces`, and recognizing instances of the same server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

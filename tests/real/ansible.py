@@ -1,7 +1,5 @@
 """Real Ansible and kolla-ansible's roles. They run locally without privileges, and write only below one folder."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

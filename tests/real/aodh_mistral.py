@@ -1,7 +1,5 @@
 """Unmodified Aodh and Mistral on loopback, from a cached environment that they share."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

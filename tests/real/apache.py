@@ -3,8 +3,6 @@
 A backend on a Unix socket echoes the requests it receives. tests/e2e/federation/sidecar.py runs the full sidecar.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

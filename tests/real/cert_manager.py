@@ -1,7 +1,5 @@
 """cert-manager's own controllers, with the SelfSigned and CA issuers and the CA injector, but without its webhook."""
 
-from __future__ import annotations
-
 import base64
 import ipaddress
 import json

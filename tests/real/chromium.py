@@ -4,8 +4,6 @@ The browser does not verify certificates, because that would require adding a pr
 It connects to the test's own loopback addresses.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import AsyncIterator

@@ -6,8 +6,6 @@ provider runs: Apache turns the header X-Test-User into the variables that its O
 With kolla-ansible's defaults, `corp` is a domain file and has a group, and `acme` has only the protocol `openid`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 Each member has a loopback address of its own, and a certificate that is valid for no other member.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

@@ -13,8 +13,6 @@
 Every password is PASSWORD, and a user's mail address is `<name>@MAIL_DOMAIN`. `prüfer` has none.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import ssl

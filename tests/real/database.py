@@ -3,8 +3,6 @@
 `stop` keeps the data and the port for the next `start`.
 """
 
-from __future__ import annotations
-
 import subprocess
 from abc import ABC, abstractmethod
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The demos' OpenLDAP server with an additional TLS listener, and directories for tests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field

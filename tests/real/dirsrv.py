@@ -4,8 +4,6 @@ FreeIPA's own plugins are missing. The root entry is that of a plain 389, and us
 krbPrincipalExpiration, but the server does not act on them. Anonymous clients can read only the root entry.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """The embedded API server in a subprocess that runs this module, with the same interface as the real server."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import signal

@@ -1,7 +1,5 @@
 """Cached virtual environments for released OpenStack services, one per lock file."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import shutil

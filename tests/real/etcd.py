@@ -3,8 +3,6 @@
 It is built by tools/testbeds/conformance.py because Debian's 3.4 lacks progress requests, which watch bookmarks need.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 import urllib.request
@@ -53,7 +51,7 @@ def healthy(url: str, context: ssl.SSLContext | None = None) -> bool:
     try:
         with urllib.request.urlopen(f"{url}/health", timeout=2, context=context) as response:
             return b'"true"' in response.read()
-    except (URLError, OSError):
+    except URLError, OSError:
         return False
 
 

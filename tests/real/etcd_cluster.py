@@ -1,7 +1,5 @@
 """Three etcd members whose peer traffic passes through loopback proxies, so that a test can partition them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

@@ -15,8 +15,6 @@ that files are installed at their usual paths:
 Changes to these files take effect at `restart()`.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import http.client

@@ -4,8 +4,6 @@ All are session-scoped except `directory`, because tests change its passwords. I
 with installation instructions instead of being skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

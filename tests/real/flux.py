@@ -1,7 +1,5 @@
 """A Kustomization, as Flux's own library applies it and Flux's CLI compares it. No controller of Flux runs."""
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 It sets X-Forwarded-Proto, preserves Host and distributes requests round-robin (`balance`), the worst case for sessions.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """An unmodified Glance with a file store, and the `openstack` command, from a cached environment of their own."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

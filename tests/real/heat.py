@@ -1,7 +1,5 @@
 """An unmodified Heat with its own MariaDB and RabbitMQ, from a cached environment."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Iterator

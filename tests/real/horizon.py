@@ -1,7 +1,5 @@
 """An unmodified Horizon from a cached environment, with a `local` folder of its own."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -3,8 +3,6 @@
 tools/testbeds/keycloak.py builds the distribution once. Each run gets its own copy of a database that already has the realms.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import hashlib
@@ -266,7 +264,7 @@ def _serves(host: str, port: int, path: str, context: ssl.SSLContext) -> bool:
     try:
         connection.request("GET", path)
         return connection.getresponse().status == 200
-    except (TimeoutError, OSError, http.client.HTTPException):
+    except TimeoutError, OSError, http.client.HTTPException:
         return False
     finally:
         connection.close()

@@ -4,8 +4,6 @@ A missing image is built with mmdebstrap, which takes a minute. Reusing a direct
 Another release runs in the same image, with its Python packages mounted over the image's.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib
@@ -153,7 +151,7 @@ def _responds(url: str) -> bool:
     try:
         with urllib.request.urlopen(url, timeout=10) as response:
             return bool(response.status == 200)
-    except (URLError, OSError):
+    except URLError, OSError:
         return False
 
 

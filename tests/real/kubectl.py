@@ -1,7 +1,5 @@
 """Run the machine's kubectl (1.32) or the one matching the real server's version. Never touches ~/.kube."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Each user has a token and a kubeconfig: `admin` (system:masters), and `alice` an
 grants some).
 """
 
-from __future__ import annotations
-
 import http.client
 import ssl
 from collections.abc import Iterator

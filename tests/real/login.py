@@ -1,7 +1,5 @@
 """Password logins to Keystone. They use none of Moorage's own clients, so that a test can judge those."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import requests

@@ -1,7 +1,5 @@
 """A private MariaDB with default settings, an empty database and an account for Keystone."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -11,8 +11,6 @@ It runs no server and writes no status of a MariaDB, so a test provides both. Th
 and `resync` replaces its periodic reconcile.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import subprocess
@@ -78,7 +76,7 @@ class SqlControllers:
         metadata = item["metadata"]
         try:
             password, is_watched = await self._password(item) if kind == USER else ("", False)
-        except (NotFound, KeyError):
+        except NotFound, KeyError:
             await self._report(kind, item, "the password's Secret or key does not exist")
             return False
 

@@ -1,20 +1,11 @@
 """A network namespace for programs whose defaults name other hosts."""
 
-import ctypes
 import json
 import os
 import subprocess
 from contextlib import contextmanager
 
 from tests.real.ports import free_port
-
-CLONE_NEWNET = 0x40000000
-
-
-def _libc(function, *arguments):
-    """`os.unshare` and `os.setns` need Python 3.12."""
-    if getattr(ctypes.CDLL(None, use_errno=True), function)(*arguments):
-        raise OSError(ctypes.get_errno(), f"{function}: {os.strerror(ctypes.get_errno())}")
 
 
 def has_only_loopback():
@@ -29,9 +20,9 @@ def loopback_only():
     free_port()  # the first call reserves a block of ports, which other test processes must see
 
     with open("/proc/thread-self/ns/net") as original:
-        _libc("unshare", CLONE_NEWNET)
+        os.unshare(os.CLONE_NEWNET)
         try:
             subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
             yield
         finally:
-            _libc("setns", original.fileno(), CLONE_NEWNET)
+            os.setns(original, os.CLONE_NEWNET)

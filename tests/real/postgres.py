@@ -1,7 +1,5 @@
 """A private PostgreSQL (Debian's postgresql) with an empty database and an account for Keystone."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ HTTP: with a handshake per watch, TLS took half the CPU time of a controller tes
 tests cover TLS.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import secrets

@@ -1,7 +1,5 @@
 """A private RabbitMQ node from Debian's package or conda-forge's, on loopback."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

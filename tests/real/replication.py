@@ -1,7 +1,5 @@
 """Two MariaDB 11.8 servers with asynchronous replication. Every setting that replication does not need is a default."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 One long-lived process speaks JSON lines and exits when its stdin closes. It needs no server or database.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator, Sequence

@@ -9,8 +9,6 @@ to `base_dn` and leave out `chase_referrals`.
 Unlike Windows, Samba returns more than 1,000 entries without paging. It refuses a simple bind without TLS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A service account on a real kube-apiserver, and the tokens that a kubelet would request for it."""
 
-from __future__ import annotations
-
 import json
 
 from tests.real.kubectl import MATCHING, Kubectl

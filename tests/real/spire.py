@@ -1,7 +1,5 @@
 """A private SPIRE server with a bundle endpoint, and one attested agent. Built by tools/testbeds/conformance.py."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """Debian's Swift with one replica, whose proxy authorizes through keystonemiddleware."""
 
-from __future__ import annotations
-
 import getpass
 import os
 import shutil

@@ -3,8 +3,6 @@
 The embedded server has no `proxy` subresources, so its listener here forwards them as kube-apiserver does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

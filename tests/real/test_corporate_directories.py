@@ -1,7 +1,5 @@
 """The Samba and 389 launchers stay on loopback, and their accounts are in the states that other tests assume."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import subprocess

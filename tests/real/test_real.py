@@ -1,7 +1,5 @@
 """The launchers of real servers behave as the other tests assume."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

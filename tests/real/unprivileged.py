@@ -4,8 +4,6 @@ For root, a user namespace maps the caller to that user. File ownership is uncha
 works, and the started process is the server itself. Other users run the command unchanged.
 """
 
-from __future__ import annotations
-
 import os
 import pwd
 import shutil

@@ -1,7 +1,5 @@
 """The real `openstack` command on the host, configured for `moorage up` as docs/guides/cinder.md describes."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Build the wheels, and run programs as a user who has no checkout."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

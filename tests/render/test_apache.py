@@ -1,7 +1,5 @@
 """Apache configuration text, read back by the real server."""
 
-from __future__ import annotations
-
 import base64
 import http.client
 import string

@@ -1,7 +1,5 @@
 """Immutable Secrets and ConfigMaps that are named by their content."""
 
-from __future__ import annotations
-
 import base64
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """The real oslo.config reads back what the INI encoder writes."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Fixtures that run the embedded API server, with the Widget CRD, in the test's event loop."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import AsyncIterator, Iterator

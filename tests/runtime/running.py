@@ -1,7 +1,5 @@
 """Run an Operator in the background of a test."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Sequence

@@ -1,7 +1,5 @@
 """Admission webhooks: AdmissionReview responses, HTTP handling and certificates."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import io

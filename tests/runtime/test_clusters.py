@@ -1,7 +1,5 @@
 """Registrations, owner labels, deletion windows and the proxy of target clusters."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """ReconcileContext and its helpers: child objects, bundles, events and drift detection."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The operator's RBAC rules, as `moorage crds` prints them."""
 
-from __future__ import annotations
-
 from moorage.runtime.install import CONFIGURATION, rbac, webhook_configurations
 
 

@@ -1,7 +1,5 @@
 """The operator holds the contents of only those objects that its reconciles read."""
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 

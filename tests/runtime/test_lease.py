@@ -1,7 +1,5 @@
 """Leader election: there is at most one leader, even if a process pauses."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, replace
 from unittest.mock import AsyncMock, Mock

@@ -1,7 +1,5 @@
 """Logs contain no secrets, and tracebacks contain no local variables."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The operator as a whole, on the embedded API server."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import ssl

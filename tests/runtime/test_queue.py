@@ -1,7 +1,5 @@
 """The work queue, tested with a fake clock."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The Reconciler, against the embedded API server."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The reflector under network and server failures, against the embedded API server behind a TCP proxy."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterable

@@ -1,7 +1,5 @@
 """Per-object metric series, which are dropped together with their object."""
 
-from __future__ import annotations
-
 from prometheus_client import CollectorRegistry, generate_latest
 
 from moorage.runtime.series import Series

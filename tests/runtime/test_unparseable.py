@@ -1,7 +1,5 @@
 """A stored object that does not fit its model gets a condition, and nothing is deleted."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Literal
 

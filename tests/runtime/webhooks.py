@@ -1,7 +1,5 @@
 """Admission rules for the Widget kind, and helpers to call and register its webhooks."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterator
 from pathlib import Path

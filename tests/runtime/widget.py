@@ -1,7 +1,5 @@
 """A minimal kind and controller for runtime tests. A Widget owns one ConfigMap, which its finalizer deletes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Compiling and evaluating CEL rules: budgets, errors and field names."""
 
-from __future__ import annotations
-
 import contextlib
 import subprocess
 import sys

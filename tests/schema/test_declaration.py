@@ -1,7 +1,5 @@
 """A model declaration yields the CRD, the parser and the validation."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """Pruning, defaulting and validation of structural schemas."""
 
-from __future__ import annotations
-
 import copy
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """How resource models parse, compare and serialize."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, ClassVar, Literal
 
 import pytest

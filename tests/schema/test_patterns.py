@@ -1,7 +1,5 @@
 """CRD patterns are untrusted, and run in the API server's event loop."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.schema import Structural

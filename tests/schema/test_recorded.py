@@ -1,7 +1,5 @@
 """The schema engine agrees with the recorded responses of kube-apiserver 1.36.3."""
 
-from __future__ import annotations
-
 import copy
 import json
 from pathlib import Path

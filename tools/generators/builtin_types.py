@@ -4,8 +4,6 @@ Usage: `python tools/generators/builtin_types.py RECORDS`, where RECORDS contain
 Only the kinds served in one-machine mode are kept, with the schemas they refer to.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Generate the parts of the Helm chart that follow from the code: each system's RBAC rules, and the values' schema."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -7,8 +7,6 @@ Runs that release's `moorage up`, deploys the example Keystone, creates a projec
 the running machine. Its keys are generated for the fixture and protect nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Run `moorage demo`, and save its output as the README's picture. The host must be able to run pods."""
 
-from __future__ import annotations
-
 import io
 import re
 import subprocess

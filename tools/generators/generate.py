@@ -4,8 +4,6 @@ These are the CRDs, RBAC rules, webhook configurations, chart data and Container
 docs/reference/, the module that both distributions need, and the copies of the version number in pyproject.toml.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

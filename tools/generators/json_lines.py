@@ -1,7 +1,5 @@
 """Write generated JSON with one entry per line, so that a diff or a search shows only that entry."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -8,8 +8,6 @@ Run it with the interpreter of an environment that holds the service, not with M
 A run replaces only the options of the installed version, and adds its rules to those of the others.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Iterator

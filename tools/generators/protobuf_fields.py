@@ -4,8 +4,6 @@ Usage: `python tools/generators/protobuf_fields.py GOMODCACHE`, with a module ca
 k8s.io/apimachinery. Only field numbers, JSON names and optionality are taken, from the struct tags.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

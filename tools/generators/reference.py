@@ -1,7 +1,5 @@
 """Generate the reference pages from the code: kinds, commands, metrics, options and the delegation service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

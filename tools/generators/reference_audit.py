@@ -1,7 +1,5 @@
 """Generate the two tables of findings in the audits' reference page."""
 
-from __future__ import annotations
-
 import re
 
 from moorage.cinder.audit import findings as cinder

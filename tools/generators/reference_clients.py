@@ -1,7 +1,5 @@
 """Generate the reference of the `openstack` plugin's commands and of moorage-agent."""
 
-from __future__ import annotations
-
 import argparse
 import runpy
 import tomllib

@@ -1,7 +1,5 @@
 """Generate the reference of the `moorage` command, in which an option that many commands share is described once."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """Generate the configuration and API reference of the delegation service."""
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Iterator

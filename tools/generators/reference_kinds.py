@@ -1,7 +1,5 @@
 """Generate a kind's reference page: an example, one table per object, conditions, events and printed columns."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

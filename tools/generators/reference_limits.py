@@ -1,7 +1,5 @@
 """Generate the table of the longest lists and maps that resources may have, in the page of all limits."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Generate the reference page of the options that admission refuses because Moorage sets them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from moorage.cinder.backend import admission, options

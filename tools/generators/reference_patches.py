@@ -1,7 +1,5 @@
 """Generate the two tables of Cinder's patches in their reference page."""
 
-from __future__ import annotations
-
 import re
 
 from moorage.cinder.scripts.patches.catalog import PATCHES

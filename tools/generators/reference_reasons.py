@@ -4,8 +4,6 @@ A reason is explained either in a table of the manual that has a column "Reason"
 finds such tables on any page, copies the reason's row and links to it, so a table can move.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Allocate ClusterIPs and node ports for Services."""
 
-from __future__ import annotations
-
 import ipaddress
 import random
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Dynamic admission control: call mutating webhooks in order, then validating webhooks concurrently."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """The server components that every request handler receives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Checks run in Kubernetes' order: authentication (401), authorization (403), existence (404), method (405).
 """
 
-from __future__ import annotations
-
 import traceback
 from time import perf_counter
 

@@ -3,8 +3,6 @@
 Lines are written before the response, but not synced. They survive a crash, but possibly not a power failure.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from dataclasses import dataclass

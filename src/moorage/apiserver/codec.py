@@ -1,7 +1,5 @@
 """Decode request bodies, and negotiate the response format."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The CRD controller: serves custom kinds, maintains their conditions and deletes their objects with them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """API errors, returned as metav1.Status with kube-apiserver's wording."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Describe type mismatches in built-in objects with the messages of Go's JSON decoder."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

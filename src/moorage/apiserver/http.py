@@ -1,7 +1,5 @@
 """Convert between aiohttp's requests and responses and those of the API handlers."""
 
-from __future__ import annotations
-
 import re
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """Set and validate ObjectMeta, following `rest.BeforeCreate`, `rest.BeforeUpdate` and `ValidateObjectMeta`."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Callable

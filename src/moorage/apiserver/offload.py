@@ -4,13 +4,11 @@ There are only two threads, because each competes with the loop for the GIL. Off
 that belongs to the loop.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Final, TypeVar
+from typing import Final
 
 from moorage.apiserver.errors import too_many
 
@@ -20,7 +18,6 @@ _THREADS: Final = 2
 _WAITING: Final = 64
 _SWITCH: Final = 0.001
 """The GIL switch interval during offloaded work. A small request waits for the GIL several times."""
-Result = TypeVar("Result")
 
 
 class Offloader:
@@ -29,7 +26,7 @@ class Offloader:
         self._running = 0
         self._usual = sys.getswitchinterval()
 
-    async def run(self, size: int, work: Callable[[], Result]) -> Result:
+    async def run[Result](self, size: int, work: Callable[[], Result]) -> Result:
         """Call `work`, in a thread if `size` is large. Raises 429 if too much is already queued."""
         if size < LARGE:
             return work()

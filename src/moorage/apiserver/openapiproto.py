@@ -3,8 +3,6 @@
 Paths are omitted, because kubectl reads them from v3. Field numbers follow gnostic's openapiv2.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

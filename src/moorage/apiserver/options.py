@@ -1,7 +1,5 @@
 """Parse and validate ListOptions, DeleteOptions and write options."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json

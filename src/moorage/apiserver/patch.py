@@ -3,8 +3,6 @@
 Like Kubernetes, JSON Patch also allows negative indexes and replacing a missing key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 Field numbers are in `data/protobuf.json`. Responses are JSON, which both clients accept.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from datetime import UTC, datetime, timedelta

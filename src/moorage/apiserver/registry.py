@@ -1,7 +1,5 @@
 """The registry of served kinds: built-in ones from `data/*.json`, and custom ones from CRDs."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Request and response types, and path parsing modelled on kube-apiserver's `RequestInfo`."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -76,7 +74,7 @@ class Response:
     body: bytes = b""
     content_type: str = "application/json"
     headers: list[tuple[str, str]] = field(default_factory=list)
-    stream: AsyncGenerator[bytes, None] | None = None
+    stream: AsyncGenerator[bytes] | None = None
 
 
 def parse_query(text: str) -> dict[str, str]:

@@ -1,7 +1,5 @@
 """A served kind's schema, verbs, names and columns."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Encode objects and lists as JSON, YAML, Table or PartialObjectMetadata. Stored bytes are reused where possible."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal, cast
 

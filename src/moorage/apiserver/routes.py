@@ -1,7 +1,5 @@
 """Route resource requests to their handlers."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 
 from moorage.apiserver.api import Api

@@ -1,7 +1,5 @@
 """Locate and validate the fields behind a kind's scale subresource."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.apiserver.resource_info import ServedType

@@ -1,7 +1,5 @@
 """Label and field selection for list, watch and deletecollection requests."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

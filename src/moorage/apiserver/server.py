@@ -1,7 +1,5 @@
 """Start and stop the embedded, Kubernetes-compatible API server."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

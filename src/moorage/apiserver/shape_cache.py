@@ -4,8 +4,6 @@ Controllers create many objects with few shapes. Unless an object contains a lis
 managedFields and whether it needs pruning or defaulting.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.apiserver import builtin, strategy
@@ -68,7 +66,7 @@ class ShapeCache:
             return None
         try:
             shape: Shape = shape_of(obj)
-        except (HasObjects, RecursionError):
+        except HasObjects, RecursionError:
             return None
         check_gvk(served, obj)
         known = self._whole.get((served, shape))

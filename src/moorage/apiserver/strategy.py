@@ -3,8 +3,6 @@
 Built-in kinds use the `builtin` package, and custom kinds their schema.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorage.apiserver import builtin, metadata

@@ -4,8 +4,6 @@ Leaf certificates are reissued whenever they are due or damaged. A damaged CA or
 because replacing it would lock out every existing client.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -128,7 +126,7 @@ def _load_leaf(folder: Path, name: str, authority: Pair, hosts: Sequence[str] = 
     except StorageError as error:
         log.warning("certificate_damaged", why=str(error))
         return None
-    except (ValueError, InvalidSignature, x509.ExtensionNotFound):
+    except ValueError, InvalidSignature, x509.ExtensionNotFound:
         return None
     return pair if set(certificates.alternative_names(hosts)) <= set(present) else None
 

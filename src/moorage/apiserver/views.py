@@ -4,8 +4,6 @@ Most are served as stored. events.k8s.io renames the fields of core Events, and 
 change are pruned and defaulted on read.
 """
 
-from __future__ import annotations
-
 from moorage.apiserver import strategy
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.resource_info import ServedType

@@ -1,7 +1,5 @@
 """The queue of changes for one watch request."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from contextlib import suppress

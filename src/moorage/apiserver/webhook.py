@@ -3,8 +3,6 @@
 In one-machine mode, calls to the Service moorage-system/moorage-webhook stay in this process.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """The write path for all verbs: read, transform, admit, validate and commit, with retries on conflict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Start the operator against a Kubernetes cluster (`moorage run`)."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

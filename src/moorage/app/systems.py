@@ -3,8 +3,6 @@
 Each constant is loaded on first use, because controllers import the HTTP stack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final

@@ -3,8 +3,6 @@
 Modules load lazily, so that `moorage lint` does not import the HTTP stack.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.runtime.system import System

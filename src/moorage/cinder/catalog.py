@@ -1,7 +1,5 @@
 """Check option names against `catalogue.json`, the options of each Cinder release and its libraries."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 from typing import Final

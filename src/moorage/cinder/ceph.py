@@ -1,7 +1,5 @@
 """Validate cephx keys and render Ceph's client files. Messages never contain a key."""
 
-from __future__ import annotations
-
 import base64
 import re
 import struct

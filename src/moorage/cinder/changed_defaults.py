@@ -1,7 +1,5 @@
 """List the defaults of this release that change a running Cinder, for `moorage lint --upgrade`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.core.changed_defaults import ChangedDefault

@@ -1,7 +1,5 @@
 """Describe backends for a Cinder that another tool deploys, for `moorage export`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,7 +1,5 @@
 """Cache indices that the Cinder controllers share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Prometheus metrics of the Cinder controllers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final

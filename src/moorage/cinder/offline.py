@@ -1,7 +1,5 @@
 """Render Cinders and their backends from files, for `moorage render` and `moorage diff`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from moorage.core.meta import JsonObject, Key, key_of

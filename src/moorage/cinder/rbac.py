@@ -1,7 +1,5 @@
 """RBAC rules that the Cinder controllers need for other kinds."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.openstack.external import kinds

@@ -3,8 +3,6 @@
 Missing Secrets are not reported, because users often keep them elsewhere.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Admission rules that a Cinder and its backends share: ports, Ceph pools, exports and extra options."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from ipaddress import IPv4Network

@@ -4,8 +4,6 @@ Exit codes: 0 success, 1 a failed check, 2 invalid usage or input, 3 a failure o
 changes. Import nothing heavy here, so that `moorage --help` stays fast.
 """
 
-from __future__ import annotations
-
 import gc
 import inspect
 import os

@@ -1,7 +1,5 @@
 """The `moorage apply` command."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING

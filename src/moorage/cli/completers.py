@@ -1,7 +1,5 @@
 """Shell completion of arguments. Every command imports this module, so each function imports what it needs."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """Ask before a change."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -1,7 +1,5 @@
 """The `moorage demo` command."""
 
-from __future__ import annotations
-
 from functools import partial
 from importlib import import_module
 

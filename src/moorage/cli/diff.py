@@ -1,7 +1,5 @@
 """The `moorage diff` command."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.app.connection.cluster import Target, with_client

@@ -1,7 +1,5 @@
 """The `moorage down` command."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.cli.machine_data import choose_data

@@ -1,7 +1,5 @@
 """The `moorage explain` command."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.app.connection.cluster import kind_named, moorage_kinds

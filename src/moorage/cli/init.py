@@ -1,7 +1,5 @@
 """The `moorage init` command."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Import the controllers quickly."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Choose the data directory of a command that was given no `--data`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """Build the `manage` command of Keystone and Cinder."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Literal
 
 import click

@@ -1,7 +1,5 @@
 """The manifests that commands read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The `moorage migrate` commands."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.app.connection.cluster import Target, with_client

@@ -1,7 +1,5 @@
 """Print tables, JSON and ages."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The `moorage patch` command."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import TYPE_CHECKING

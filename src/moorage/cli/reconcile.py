@@ -1,7 +1,5 @@
 """The `moorage reconcile` command."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The `moorage restore` command."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The `moorage resume` command."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The `moorage rotate` command."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The arguments with which commands name resources: KIND NAME, KIND/NAME or -f PATH."""
 
-from __future__ import annotations
-
 import functools
 import os
 import shlex

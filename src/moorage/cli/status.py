@@ -1,7 +1,5 @@
 """The `moorage status` command."""
 
-from __future__ import annotations
-
 from contextlib import aclosing
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The `moorage support-bundle` command."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The `moorage tree` command."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 import click

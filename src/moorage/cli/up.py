@@ -1,7 +1,5 @@
 """The `moorage up` command."""
 
-from __future__ import annotations
-
 import getpass
 from functools import partial
 from typing import Any

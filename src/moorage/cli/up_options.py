@@ -1,7 +1,5 @@
 """Validate the options of `moorage up`, and combine them with those that the machine remembers."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The `moorage version` command."""
 
-from __future__ import annotations
-
 import json
 import platform
 from typing import Final

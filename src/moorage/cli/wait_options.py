@@ -1,7 +1,5 @@
 """The `--wait` and `--timeout` options of the commands that change something."""
 
-from __future__ import annotations
-
 import click
 from click.core import ParameterSource
 

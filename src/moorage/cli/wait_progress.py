@@ -1,7 +1,5 @@
 """Print the progress of a wait."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Retry delays: exponential backoff as in client-go, and the Retry-After header (RFC 9110, 10.2.3)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
@@ -35,7 +33,7 @@ def parse_retry_after(text: str | None, now: datetime) -> float | None:
         return min(float(number), _DAY)
     try:
         when = parsedate_to_datetime(text)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     when = when if when.tzinfo else when.replace(tzinfo=UTC)
     return min(max(0.0, (when - now).total_seconds()), _DAY)

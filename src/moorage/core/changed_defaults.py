@@ -1,7 +1,5 @@
 """Describe a default that an upgrade changes."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """The cluster's DNS domain, which is set once at start-up, before any controller or webhook runs."""
 
-from __future__ import annotations
-
 from typing import Final
 from urllib.parse import urlsplit
 

@@ -1,7 +1,5 @@
 """Status conditions (metav1.Condition)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal

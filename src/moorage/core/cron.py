@@ -7,8 +7,6 @@ A time that a clock change skips fires right after the gap, and a repeated time 
 an hour (only Lord Howe), an hourly pattern may lose one firing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -140,5 +138,5 @@ def moment(text: str | None) -> datetime | None:
     try:
         found = datetime.fromisoformat((text or "").replace("Z", "+00:00"))
         return None if found.tzinfo is None else max(found.astimezone(UTC), EPOCH)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None

@@ -1,7 +1,5 @@
 """Content hashes. They appear in object names and annotations, so changing them restarts pods."""
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import json

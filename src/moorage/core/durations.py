@@ -1,7 +1,5 @@
 """Durations in Go syntax (`1h30m`, `250ms`), as Kubernetes and its users write them."""
 
-from __future__ import annotations
-
 import re
 
 _UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}

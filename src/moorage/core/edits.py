@@ -1,7 +1,5 @@
 """Describe a change that is held back, edits that give users new IDs or strand data, and how to force them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 

@@ -4,8 +4,6 @@ A Deployment replaces a deleted or evicted pod at once, whatever its strategy. A
 replacement unscheduled, because the scheduler counts terminating pods for it. That needs no running operator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Decide whether tested settings replace those in effect, and keep every rejection."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 

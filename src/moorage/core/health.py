@@ -4,8 +4,6 @@ A controller reports the checks that it ran. The reconciler stores the verdict i
 commands, the GitOps health checks and the metrics all read it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto

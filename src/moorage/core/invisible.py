@@ -4,8 +4,6 @@ These are controls, line separators, surrogates, bidirectional marks (Unicode TR
 spaces. Joiners are allowed, because Persian, Hindi and emoji need them.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -4,8 +4,6 @@ orjson decodes, for its speed on watch events. It refuses lone surrogates and Na
 Keystone can send, so the standard library reads those. Integers beyond 64 bits decode as floats, as in Kubernetes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any
@@ -24,7 +22,7 @@ def loads_or_none(body: bytes) -> Any:
     """Decode JSON, or return None if it is invalid."""
     try:
         return loads(body) if body else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -1,14 +1,11 @@
 """Deep-copy JSON values, five times faster than `copy.deepcopy`. Only dicts and lists are copied."""
 
-from __future__ import annotations
+from typing import Any, Final, cast
 
-from typing import Any, Final, TypeVar, cast
-
-Value = TypeVar("Value")
 _LEAVES: Final = frozenset((str, int, bool, float, type(None)))
 
 
-def copied(value: Value) -> Value:
+def copied[Value](value: Value) -> Value:
     return cast(Value, _copied(value))
 
 

@@ -1,7 +1,5 @@
 """Find the placeholders that redaction leaves, so that a copy of masked output never replaces the real values."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Final

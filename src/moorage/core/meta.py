@@ -1,11 +1,9 @@
 """Object keys, resource types and owner references of the Kubernetes API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-JsonObject: TypeAlias = dict[str, Any]
+type JsonObject = dict[str, Any]
 
 
 class Key(NamedTuple):

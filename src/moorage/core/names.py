@@ -1,7 +1,5 @@
 """Validate names, labels and annotations with kube-apiserver's wording. Each function returns a list of errors."""
 
-from __future__ import annotations
-
 import re
 
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")

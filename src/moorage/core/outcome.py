@@ -1,7 +1,5 @@
 """The outcomes of a reconcile. Exceptions are reserved for bugs and transport errors."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

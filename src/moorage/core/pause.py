@@ -1,7 +1,5 @@
 """The annotation that stops the reconciliation of a resource, so that a change made by hand stays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

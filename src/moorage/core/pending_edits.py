@@ -3,8 +3,6 @@
 The reconciler does this for every kind, whatever holds the edit up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

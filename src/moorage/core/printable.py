@@ -1,7 +1,5 @@
 """Make untrusted text safe to print on a terminal."""
 
-from __future__ import annotations
-
 _BIDI_MARKS = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069\u200e\u200f")
 
 

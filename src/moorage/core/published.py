@@ -1,7 +1,5 @@
 """The host addresses on which one-machine mode publishes a Service."""
 
-from __future__ import annotations
-
 from .meta import JsonObject
 
 PUBLISHED = "moorage.internal/published"

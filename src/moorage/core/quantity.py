@@ -1,7 +1,5 @@
 """Parse Kubernetes quantities such as `100m` and `512Mi`."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 

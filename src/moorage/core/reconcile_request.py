@@ -3,8 +3,6 @@
 The client sets an annotation. The first reconcile that starts afterwards copies its value to the status, as in Flux.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from .meta import JsonObject, annotations_of, status_of

@@ -4,13 +4,11 @@ In objects and files, anything that looks like a secret is hidden, including eve
 value is better than leaking a key. Messages and live logs must stay readable, so they lose only clear credentials.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from .meta import JsonObject
 
@@ -18,7 +16,7 @@ HIDDEN: Final = "***"
 REDACTED: Final = "moorage.internal/redacted"
 """Marks printed objects with hidden values, so that applying them cannot store the placeholders."""
 
-Mask: TypeAlias = Callable[[str], str] | None
+type Mask = Callable[[str], str] | None
 """Returns the text to show in place of a secret. None shows a fixed placeholder."""
 
 
@@ -185,7 +183,7 @@ def _line(line: str, mask: Mask) -> str:
     if line.lstrip().startswith(("{", "[")):
         try:
             return json.dumps(without_secrets(json.loads(line), mask=mask), ensure_ascii=False)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return _plain(line, mask)
     return _plain(line, mask)
 

@@ -1,7 +1,5 @@
 """The base error of REST clients, and redaction of the messages that servers return."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

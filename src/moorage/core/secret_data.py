@@ -1,7 +1,5 @@
 """Decode the data of Kubernetes Secrets."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable
 

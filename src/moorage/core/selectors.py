@@ -1,7 +1,5 @@
 """Label and field selectors, with apimachinery's syntax and error messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

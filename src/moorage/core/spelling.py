@@ -4,8 +4,6 @@ Similarity is not enough: `maxReplicas` resembles `minReplicas`, and following s
 setting.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Final

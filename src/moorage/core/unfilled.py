@@ -1,7 +1,5 @@
 """Mark the values in generated manifests that the user must supply."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

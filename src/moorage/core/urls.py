@@ -1,7 +1,5 @@
 """Validate user-supplied HTTP URLs without connecting to them."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 from urllib.parse import urlsplit

@@ -5,8 +5,6 @@ strings, merge keys and `!!binary` work, and custom tags are refused. Alias bomb
 are refused before any value is built.
 """
 
-from __future__ import annotations
-
 import codecs
 import json
 import re
@@ -181,7 +179,7 @@ def _json_as_yaml(text: str) -> list[str]:
     while start := _JSON_START.match(text, end):
         try:
             _, end = json.JSONDecoder().raw_decode(text, start.end())
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return []
 
         part = text[start.start() : end]

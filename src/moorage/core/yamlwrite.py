@@ -1,7 +1,5 @@
 """Write manifests as YAML that kubectl and Moorage read back exactly."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any, Final

@@ -7,8 +7,6 @@ Anyone can read the digests. A grant's ID is random, so its digest means somethi
 A user's ID is no secret, so all ended operations share one digest.
 """
 
-from __future__ import annotations
-
 import hashlib
 import secrets
 import time

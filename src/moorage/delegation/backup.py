@@ -1,7 +1,5 @@
 """Back up a store while it serves, and restore it without bringing back revoked authority."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator, Sequence

@@ -1,16 +1,10 @@
 """Group concurrent operations into batches, for group commit and for shared reads."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 
-class Batcher(Generic[T, R]):
+class Batcher[T, R]:
     """Run one batch at a time. An item never joins a batch that started before it was submitted.
 
     Args:

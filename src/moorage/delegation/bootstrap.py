@@ -1,7 +1,5 @@
 """Set up a directory for the service: configuration, master key, store and, for trials, a local CA."""
 
-from __future__ import annotations
-
 import configparser
 import io
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Notice a wrong clock, which would expire revocations and used JWT-SVIDs too early, or accept expired tokens."""
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The service's INI configuration. Attribute docstrings are the source of the option reference."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Annotated, Any, Final, Literal, NamedTuple, Self, get_args, get_origin
@@ -573,7 +571,7 @@ def read_secret(path: Path, option: str) -> SecretText:
         text = read_limited_text(path, SMALL_FILE).rstrip("\n")
     except FileTooLarge as error:
         raise InputError(option, read_failure(error), f"Check that {path} is the right file") from None
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         raise InputError(option, f"cannot read {path} as UTF-8 text", "Check the file and its permissions") from None
     if not text:
         raise InputError(option, f"{path} is empty", "Write the secret to it")

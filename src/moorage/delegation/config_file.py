@@ -1,7 +1,5 @@
 """Read the sections of delegation.conf. Errors never quote a line, which may contain a pasted secret."""
 
-from __future__ import annotations
-
 import configparser
 import re
 from itertools import pairwise

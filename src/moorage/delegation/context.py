@@ -1,7 +1,5 @@
 """The dependencies that operations use, and their start-up."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager

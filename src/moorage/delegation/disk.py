@@ -1,7 +1,5 @@
 """Free space on the volumes of the audit log and the SQLite store."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Final, NamedTuple

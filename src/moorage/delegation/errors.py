@@ -1,7 +1,5 @@
 """Errors that the API returns. Messages never contain tokens or other secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

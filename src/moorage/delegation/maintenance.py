@@ -1,7 +1,5 @@
 """Periodic housekeeping. Each step is transactional, so every node runs it and no leader is needed."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Final
 

@@ -4,8 +4,6 @@ The key file has one key per line, the newest last. The store names the active k
 nodes switch together. Every key in the file decrypts and verifies.
 """
 
-from __future__ import annotations
-
 import base64
 import os
 import stat

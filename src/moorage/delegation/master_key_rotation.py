@@ -1,14 +1,12 @@
 """Rotate the master key while the service runs: add a key to the file, activate it, and encrypt each record again."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.errors import InputError
 from moorage.core.listing import join_limited
@@ -20,7 +18,7 @@ from .master_key import FINGERPRINT_KEY, OPTION, MasterKey, generate_master_key,
 from .store.base import Entry, Store, Transaction, iterate, transact
 from .tokens.keys import Keyring, private_key_owner
 
-Convert: TypeAlias = Callable[[str, str], str]
+type Convert = Callable[[str, str], str]
 """Takes a ciphertext and its owner, and returns the ciphertext to store."""
 
 

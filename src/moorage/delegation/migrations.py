@@ -1,7 +1,5 @@
 """Read the records that earlier releases stored."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject
 
 from .clients.models import Client

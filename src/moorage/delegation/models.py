@@ -1,7 +1,5 @@
 """Base classes and field types shared by request bodies and stored records."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import Annotated, Final, Self

@@ -1,7 +1,5 @@
 """Ask the other nodes whether they are healthy. A node alone cannot tell being cut off from an outage for everyone."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import Final
@@ -36,5 +34,5 @@ async def _is_healthy(address: str) -> bool:
     try:
         async with aiohttp.request("GET", url, allow_redirects=False, timeout=aiohttp.ClientTimeout(_TIMEOUT)) as reply:
             return reply.status == 200
-    except (aiohttp.ClientError, OSError):
+    except aiohttp.ClientError, OSError:
         return False

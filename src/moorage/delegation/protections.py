@@ -1,7 +1,5 @@
 """The part of `moorage delegation check` that lists the options, clients and grants that lack a default protection."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator, Iterator
 

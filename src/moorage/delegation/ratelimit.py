@@ -1,7 +1,5 @@
 """Token-bucket rate limits, kept per node."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import OrderedDict

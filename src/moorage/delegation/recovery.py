@@ -1,7 +1,5 @@
 """Repair a store without a restore: retire a lost node, and clear a wrong rollback mark."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Collection
 from contextlib import asynccontextmanager
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Role arithmetic. Every path that issues or validates a token computes its roles here."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from typing import Final, NamedTuple

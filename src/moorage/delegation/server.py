@@ -1,7 +1,5 @@
 """Start the listeners and background tasks, or check that they could start."""
 
-from __future__ import annotations
-
 import asyncio
 import resource
 import signal

@@ -1,7 +1,5 @@
 """Check that this node can write a revocation. A node that cannot must not hand out more authority."""
 
-from __future__ import annotations
-
 import errno
 from typing import Final
 

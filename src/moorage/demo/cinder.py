@@ -1,7 +1,5 @@
 """The Cinder demo: attach a real Ceph pool, create a volume, explain a failure, rotate the key, and detach the pool."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """A demo's requests to the API server: apply manifests and follow conditions."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

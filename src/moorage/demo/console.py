@@ -1,7 +1,5 @@
 """Print a demo's numbered steps, their results, and progress while a step is quiet."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The delegation demo: a user grants a service a role, the service redeems the grant, and the user revokes it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Locate the example manifests. The wheel has a copy of some; an editable install reads the checkout's."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The LDAP demo: attach a real OpenLDAP directory to Keystone, log in, rotate the bind password, and detach it."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 from dataclasses import dataclass

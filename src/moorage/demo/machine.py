@@ -1,7 +1,5 @@
 """Build a demo's images, and run `moorage up` as a child process."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections import deque

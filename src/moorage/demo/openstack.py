@@ -1,7 +1,5 @@
 """Log in to a demo's Keystone, and call OpenStack APIs as a user would."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 import aiohttp

@@ -1,7 +1,5 @@
 """Run a demo in a temporary directory, and clean up after success, failure or a signal."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

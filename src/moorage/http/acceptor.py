@@ -3,8 +3,6 @@
 `asyncio.Server` loses track of connections that it accepted just before closing, and of unfinished TLS handshakes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl
@@ -60,7 +58,7 @@ class Acceptor:
         for _ in range(min(free, _BACKLOG)):
             try:
                 accepted = self._socket.accept()[0]
-            except (BlockingIOError, ConnectionAbortedError):
+            except BlockingIOError, ConnectionAbortedError:
                 return
             except OSError as error:  # typically out of file descriptors, so retrying at once would spin
                 _log.warning("accept_failed", error=str(error))

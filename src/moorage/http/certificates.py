@@ -1,7 +1,5 @@
 """Generate the CA, server and client certificates for Moorage's own servers."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The client for the JSON APIs that Moorage administers. User-supplied URLs also need `ssrf`."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import ssl
@@ -136,7 +134,7 @@ class Server:
         report_unanswered = _on_unanswered_write.get()
         try:
             response = await self._exchange(call, timeout)
-        except (TimeoutError, asyncio.CancelledError):
+        except TimeoutError, asyncio.CancelledError:
             report_unanswered()
             raise
 

@@ -4,8 +4,6 @@ aiohttp closes a discarded TLS connection gracefully and then forgets it. If the
 session by 30 seconds. There is no public option for this, so this module uses two protected attributes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import suppress

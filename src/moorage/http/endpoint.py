@@ -1,7 +1,5 @@
 """An aiohttp session for one API server, without redirects, cookies, implicit retries or implicit proxies."""
 
-from __future__ import annotations
-
 import io
 import math
 import ssl

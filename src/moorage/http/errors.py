@@ -1,7 +1,5 @@
 """Transport errors, classified by whether the server may have received the request."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """DNS resolvers for aiohttp. They do not filter addresses; `ssrf` does."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket

@@ -1,7 +1,5 @@
 """Serve an aiohttp handler with limits, without logging request data, and with a stop that closes every socket."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging
@@ -60,15 +58,13 @@ async def read_body(request: web.BaseRequest, limit: int) -> bytes:
                 body += chunk
                 if len(body) > limit:
                     raise BodyTooLarge
-        except (OSError, web.RequestPayloadError):
+        except OSError, web.RequestPayloadError:
             raise web.HTTPBadRequest from None
 
     return bytes(body)
 
 
-async def send_stream(
-    request: web.BaseRequest, response: web.StreamResponse, chunks: AsyncGenerator[bytes, None]
-) -> None:
+async def send_stream(request: web.BaseRequest, response: web.StreamResponse, chunks: AsyncGenerator[bytes]) -> None:
     """Send chunks as fast as the client reads them. Unlike other handlers, this is cancelled on disconnect."""
     connection = cast(_Connection, request.protocol)
     connection.streaming = True
@@ -178,7 +174,6 @@ class Listener:
             for connection in self.connections:
                 connection.close_if_idle()
             if self._requests:
-                # In a task that is being cancelled, Python 3.11.2's asyncio.timeout would raise CancelledError.
                 await asyncio.wait(self._requests, timeout=grace)
         finally:
             for connection in tuple(self.connections):
@@ -264,7 +259,7 @@ class _Connection(web.RequestHandler):
 
     def force_close(self) -> None:
         if self.transport is not None and self.transport.is_closing():
-            self.transport = None  # Python 3.11.2 cannot abort a TLS transport that was closed twice
+            self.transport = None  # asyncio cannot abort a TLS transport that was closed twice
         super().force_close()
 
     def abort(self) -> None:

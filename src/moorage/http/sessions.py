@@ -1,7 +1,5 @@
 """The outgoing HTTP clients of a process. They share one resolver and use neither proxies nor cookies."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable
 from contextlib import AsyncExitStack
@@ -103,7 +101,7 @@ class Sessions:
             return ""
         try:
             return str((await self._resolver.resolve(host))[0]["host"])
-        except (OSError, IndexError):
+        except OSError, IndexError:
             return ""
 
     async def close(self) -> None:

@@ -1,7 +1,5 @@
 """An aiohttp connector that tunnels through a SOCKS5 proxy, such as `ssh -D`."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from typing import Any

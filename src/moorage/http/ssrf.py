@@ -5,8 +5,6 @@ users cannot probe the network; the details go to the operator's log. Redirects,
 and connection reuse are disabled.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

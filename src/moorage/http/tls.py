@@ -4,8 +4,6 @@ The chain, the dates and the host name are verified. As for curl and kubectl, a 
 and may lack extensions such as key usage. Python's own defaults for both changed in 3.13.
 """
 
-from __future__ import annotations
-
 import ssl
 from functools import cache
 from pathlib import Path

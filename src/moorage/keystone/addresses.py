@@ -1,7 +1,5 @@
 """In-cluster names and addresses of a Keystone."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.cluster_domain import service_host

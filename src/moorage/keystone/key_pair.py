@@ -1,7 +1,5 @@
 """Generate and validate the SAML service provider's key pair (ADR 0013)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -76,7 +74,7 @@ def _pair(certificate: bytes, key: bytes) -> Pair | str:
         return f"{CERTIFICATE} is not a PEM certificate"
     try:
         private = load_pem_private_key(key, None)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return f"{KEY} is not an unencrypted PEM private key"
     if not isinstance(private, rsa.RSAPrivateKey):
         return f"{KEY} is not an RSA key"

@@ -1,7 +1,5 @@
 """Read the authentication methods that Keystone requires of a user."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject
 
 

@@ -3,8 +3,6 @@
 They keep content-hashed names the same on every machine. Anyone can compute the key, so it is masked in the output.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """Kubernetes API verbs, for dicts (by ResourceType) and typed models (by Kind). Bodies are never logged."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import random
@@ -11,7 +9,7 @@ from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from enum import Enum
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeAlias, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Self, cast, overload
 
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 
@@ -24,11 +22,9 @@ if TYPE_CHECKING:
     from moorage.schema.kind import Kind
     from moorage.schema.model import Resource
 
-R = TypeVar("R", bound="Resource")
-T = TypeVar("T")
 
-JsonArray: TypeAlias = list[Any]
-Objects: TypeAlias = list[JsonObject]
+type JsonArray = list[Any]
+type Objects = list[JsonObject]
 
 PAGE = 500  # objects per list request
 
@@ -45,7 +41,7 @@ _APPLY = "application/apply-patch+yaml"
 
 
 @dataclass(frozen=True, slots=True)
-class Listing(Generic[T]):
+class Listing[T]:
     """A list or one of its pages, and the resourceVersion to watch from."""
 
     items: tuple[T, ...]
@@ -124,8 +120,8 @@ class Client:
     @overload
     async def get(self, rt: ResourceType, key: Key) -> JsonObject: ...
     @overload
-    async def get(self, rt: Kind[R], key: Key) -> R: ...
-    async def get(self, rt: ResourceType | Kind[R], key: Key) -> JsonObject | R:
+    async def get[R: "Resource"](self, rt: Kind[R], key: Key) -> R: ...
+    async def get[R: "Resource"](self, rt: ResourceType | Kind[R], key: Key) -> JsonObject | R:
         """Return an object, or raise NotFound."""
         resource = _resource(rt)
         request = Request("GET", resource.path(key.namespace, key.name), resource.plural, expect="metadata")
@@ -136,8 +132,10 @@ class Client:
         self, rt: ResourceType, namespace: str = "", *, labels: str = "", fields: str = ""
     ) -> Listing[JsonObject]: ...
     @overload
-    async def list(self, rt: Kind[R], namespace: str = "", *, labels: str = "", fields: str = "") -> Listing[R]: ...
-    async def list(
+    async def list[R: "Resource"](
+        self, rt: Kind[R], namespace: str = "", *, labels: str = "", fields: str = ""
+    ) -> Listing[R]: ...
+    async def list[R: "Resource"](
         self, rt: ResourceType | Kind[R], namespace: str = "", *, labels: str = "", fields: str = ""
     ) -> Listing[JsonObject] | Listing[R]:
         """Read all pages of a list. An empty namespace means all namespaces.
@@ -154,7 +152,7 @@ class Client:
             return Listing(tuple(found), version)
         return Listing(tuple(rt.parse(item) for item in found), version)
 
-    async def pages(self, selection: Scope) -> AsyncGenerator[Listing[JsonObject], None]:
+    async def pages(self, selection: Scope) -> AsyncGenerator[Listing[JsonObject]]:
         """Yield a list page by page, so that the caller need not hold all of it. Raises Expired like `list`."""
         resource = selection.resource
         accept = selection.accept("PartialObjectMetadataList")
@@ -174,7 +172,7 @@ class Client:
 
     async def watch(
         self, rt: ResourceType | Kind[Any], namespace: str = "", *, since: str = "", labels: str = "", fields: str = ""
-    ) -> AsyncGenerator[WatchEvent, None]:
+    ) -> AsyncGenerator[WatchEvent]:
         """Yield events after `since` until the connection closes or goes idle. Use `follow` to reconnect.
 
         Raises Expired on a 410 or an ERROR event.
@@ -185,15 +183,17 @@ class Client:
                 async for event in events:
                     yield event
 
-    def watch_scope(self, selection: Scope, since: str) -> AsyncGenerator[WatchEvent, None]:
+    def watch_scope(self, selection: Scope, since: str) -> AsyncGenerator[WatchEvent]:
         self.calls["WATCH", selection.resource.plural] += 1
         return stream(self._transport, selection, since, self.watch_timing)
 
     @overload
     async def create(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject: ...
     @overload
-    async def create(self, rt: Kind[R], obj: R, *, dry_run: bool = False) -> R: ...
-    async def create(self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False) -> JsonObject | R:
+    async def create[R: "Resource"](self, rt: Kind[R], obj: R, *, dry_run: bool = False) -> R: ...
+    async def create[R: "Resource"](
+        self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False
+    ) -> JsonObject | R:
         """Create an object (`generateName` works).
 
         Raises:
@@ -208,8 +208,8 @@ class Client:
     @overload
     async def replace(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject: ...
     @overload
-    async def replace(self, rt: Kind[R], obj: R, *, dry_run: bool = False) -> R: ...
-    async def replace(
+    async def replace[R: "Resource"](self, rt: Kind[R], obj: R, *, dry_run: bool = False) -> R: ...
+    async def replace[R: "Resource"](
         self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False
     ) -> JsonObject | R:
         """Replace an object. Raises Conflict if its `resourceVersion` is out of date."""
@@ -346,7 +346,7 @@ async def follow(
     *,
     on_error: Callable[[Exception], None] = lambda _: None,
     sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
-) -> AsyncGenerator[WatchEvent, None]:
+) -> AsyncGenerator[WatchEvent]:
     """Yield events indefinitely, resuming after each disconnect and reporting transient failures to `on_error`.
 
     Raises Expired if the caller must list again, and another ApiError for a permanent failure such as a deleted type.
@@ -371,13 +371,13 @@ def _resource(rt: ResourceType | Kind[Any]) -> ResourceType:
     return rt if isinstance(rt, ResourceType) else rt.resource
 
 
-def _wire(rt: ResourceType | Kind[R], obj: JsonObject | R) -> JsonObject:
+def _wire[R: "Resource"](rt: ResourceType | Kind[R], obj: JsonObject | R) -> JsonObject:
     if isinstance(rt, ResourceType):
         return {"apiVersion": rt.api_version, "kind": rt.kind, **cast(JsonObject, obj)}
     return rt.to_wire(cast(R, obj))
 
 
-def _typed(rt: ResourceType | Kind[R], response: JsonObject) -> JsonObject | R:
+def _typed[R: "Resource"](rt: ResourceType | Kind[R], response: JsonObject) -> JsonObject | R:
     return response if isinstance(rt, ResourceType) else rt.parse(response)
 
 

@@ -3,8 +3,6 @@
 Proxy variables apply only to kubeconfig files. In a pod, they are usually meant for servers outside the cluster.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import os

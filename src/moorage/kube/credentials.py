@@ -3,8 +3,6 @@
 Tokens, keys and a plugin's standard output must never be logged.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json
@@ -194,7 +192,7 @@ def _status_of(output: bytes, spec: ExecSpec) -> Mapping[str, Any]:
         document = json.loads(output)
         status = document["status"]
         matches = document["apiVersion"] == spec.api_version and isinstance(status, dict)
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         matches = False
     if not matches:
         raise TransportError(spec.command, f"the credential plugin printed no ExecCredential of {spec.api_version}")

@@ -1,7 +1,5 @@
 """Exceptions for Kubernetes API failures. They never include the request body."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Choose the proxy for an API server, following client-go and Go's `httpproxy` package."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The built-in resource types that Moorage uses, as Kubernetes 1.36 serves them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import ResourceType

@@ -3,8 +3,6 @@
 Python loads private keys only from files, so a key is written to a temporary file (mode 0600) while it is loaded.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 import tempfile

@@ -4,8 +4,6 @@ A request is retried if the server asks for it (Retry-After on 429 and 5xx), if 
 idempotent and its connection broke. Rate limiting is left to the server's priority and fairness.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import random
@@ -209,7 +207,7 @@ class Transport:
         try:
             async with asyncio.timeout(self.limits.timeout):
                 return error_of(response.status, wire.loads(await response.read()))
-        except (ValueError, aiohttp.ClientError, TimeoutError):
+        except ValueError, aiohttp.ClientError, TimeoutError:
             return error_of(response.status, "")
 
     def _send(

@@ -1,7 +1,5 @@
 """Read watch events and log lines from one streaming response. `client.follow` adds reconnection."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import AsyncGenerator
 from contextlib import aclosing, suppress
@@ -80,9 +78,7 @@ class WatchTiming:
     backoff: Backoff = _RECONNECT_BACKOFF
 
 
-async def stream(
-    transport: Transport, scope: Scope, since: str, timing: WatchTiming
-) -> AsyncGenerator[WatchEvent, None]:
+async def stream(transport: Transport, scope: Scope, since: str, timing: WatchTiming) -> AsyncGenerator[WatchEvent]:
     """Yield events until the connection closes or breaks.
 
     Raises Expired if `since` is too old or the server sends an ERROR event, ApiError if it rejects the watch,
@@ -109,7 +105,7 @@ async def stream(
         raise ConnectionFailed(server, str(error) or "no response in time") from error
 
 
-async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes, None]:
+async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes]:
     """Yield complete lines of any length. A partial last line is dropped, because the next watch resends its event."""
     rest = bytearray()
     with suppress(HttpError, ConnectionError), translate_errors():
@@ -121,7 +117,7 @@ async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes, None]:
                     yield bytes(line)
 
 
-async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[str, None]:
+async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[str]:
     """Yield the lines of a streamed text, without line endings. Raises ApiError or ConnectionFailed."""
     rest = b""
     try:

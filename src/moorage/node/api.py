@@ -3,8 +3,6 @@
 Reads come from reflectors. Writes update them at once, so controllers see their own changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -108,7 +106,7 @@ class Api:
             result = await self.client.delete(
                 resource, key_of(obj), uid=obj["metadata"]["uid"], propagation=propagation
             )
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             result = None
         self._gone(resource, obj, result)
 
@@ -123,7 +121,7 @@ class Api:
         }
         try:
             result = await self.client.raw("DELETE", PODS.path(key.namespace, key.name), body=body)
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             result = None
         self._gone(PODS, pod, result)
 

@@ -1,7 +1,5 @@
 """Enforce container resource limits with cgroup v2. Without a writable hierarchy, pods run unlimited."""
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 The base image is a build argument, so no registry is hard-coded.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import posixpath

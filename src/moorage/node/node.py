@@ -4,8 +4,6 @@ A clean stop terminates all pods. After a crash they keep running, and the next 
 them or stops those that were deleted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

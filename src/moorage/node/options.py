@@ -1,7 +1,5 @@
 """Node configuration. All durations are in seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

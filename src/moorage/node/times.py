@@ -1,7 +1,5 @@
 """The clock used by the node's controllers."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 

@@ -1,7 +1,5 @@
 """Resolve a `clusterRef` to the Service that the referenced object's operator creates."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject, value_at
 
 from .types import Cache, Database

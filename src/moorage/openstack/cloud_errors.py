@@ -1,7 +1,5 @@
 """Describe keystoneauth's failures in plain words. Its own texts nest the reprs of requests and urllib3."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The base of the commands' clients, which use the credentials of clouds.yaml or the OS_* variables."""
 
-from __future__ import annotations
-
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -104,5 +102,5 @@ def _identity_url(region: CloudRegion) -> str:
 def json_of(response: Response) -> Any:
     try:
         return response.json()
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None

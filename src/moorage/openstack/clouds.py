@@ -1,7 +1,5 @@
 """Load credentials from clouds.yaml or the OS_* variables, as the `openstack` command does."""
 
-from __future__ import annotations
-
 import getpass
 import logging
 import os

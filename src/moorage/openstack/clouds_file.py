@@ -1,7 +1,5 @@
 """Read and check a clouds.yaml or secure.yaml. Errors name the key, and never show a value."""
 
-from __future__ import annotations
-
 import json
 import math
 import re
@@ -88,7 +86,7 @@ def _parse(path: str, text: str) -> tuple[Any, Any]:
             r"""['"].{2,}['"]""", "...", yamltext.explained(error, text).why
         )  # quoted text may be a password
         raise InputError(where, f"is not valid YAML: {cause}", fix) from None
-    except (yaml.YAMLError, ValueError):
+    except yaml.YAMLError, ValueError:
         raise InputError(path, "has a value that YAML cannot read, such as an invalid date", "Quote it") from None
 
 

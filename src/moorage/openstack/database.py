@@ -1,7 +1,5 @@
 """Connect a service's pods to its database server or its embedded SQLite volume."""
 
-from __future__ import annotations
-
 from typing import Final
 from urllib.parse import quote, urlencode
 

@@ -1,7 +1,5 @@
 """Observe what a `database.clusterRef` needs, given the account and the password that the service has now."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 from urllib.parse import quote
 

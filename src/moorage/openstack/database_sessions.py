@@ -1,7 +1,5 @@
 """Configure a service's MySQL sessions, so that it works on a server with default settings and after a switchover."""
 
-from __future__ import annotations
-
 from typing import Final
 from urllib.parse import parse_qs
 

@@ -1,7 +1,5 @@
 """Mount the files for TLS to the database, and name them in its URL."""
 
-from __future__ import annotations
-
 from typing import Final
 from urllib.parse import parse_qsl
 

@@ -1,7 +1,5 @@
 """Validate `spec.podDisruptionBudget`, so that no declared budget blocks a node drain."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find the edits of a service's database and options that strand its data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from moorage.core.edits import Edit

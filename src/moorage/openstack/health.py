@@ -1,7 +1,5 @@
 """Check that a service's API responds."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Final
 

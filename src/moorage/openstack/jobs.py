@@ -4,8 +4,6 @@ A Job is replaced when its input hash changes. A failed Job is retried after a m
 from a database outage by itself. A Job whose pod cannot run is replaced as soon as its template changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from typing import Final, Literal, NamedTuple

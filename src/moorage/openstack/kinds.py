@@ -1,7 +1,5 @@
 """The Kubernetes kinds that an OpenStack service consists of."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import ResourceType

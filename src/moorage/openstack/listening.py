@@ -1,7 +1,5 @@
 """Start a server on the right address, which is known only once its pod has one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

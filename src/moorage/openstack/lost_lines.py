@@ -3,8 +3,6 @@
 Only those lines are kept, so the rest of the edit is rolled out, including any removal of access.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Bring stored Keystone and Cinder resources into the shape that the rules expect."""
 
-from __future__ import annotations
-
 import json
 
 from moorage.core.meta import JsonObject, ResourceType, annotations_of, is_terminating, key_of, value_at

@@ -1,7 +1,5 @@
 """The inputs and results of rendering a service from files, for `moorage render` and `moorage diff`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 oslo.config cannot add to a list, and users never see the one that they replace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 

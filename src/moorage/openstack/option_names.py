@@ -1,16 +1,13 @@
 """Check option names against `catalogue.json`, the options of each release of a service and its libraries."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from functools import cache
 from importlib.resources import files
-from typing import TypeAlias
 
 from moorage.core.spelling import did_you_mean as did_you_mean
 
-Names: TypeAlias = Mapping[str, frozenset[str]]
+type Names = Mapping[str, frozenset[str]]
 """Option names by section."""
 
 

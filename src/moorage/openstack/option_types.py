@@ -3,8 +3,6 @@
 The checks follow oslo.config's parsers. Where one is only approximated, it accepts more than oslo.config.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,9 +1,6 @@
 """Admission and rendering rules for free-form options. Messages leave out the values, which may be passwords."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
-from typing import TypeAlias
 
 from moorage.core.meta import value_at
 from moorage.core.redaction import holds_secret
@@ -12,7 +9,7 @@ from moorage.schema.fielderror import FieldError, forbidden
 from . import unsafe_options
 from .option_types import OptionTypes, section_name
 
-Sections: TypeAlias = Mapping[str, Mapping[str, str]]
+type Sections = Mapping[str, Mapping[str, str]]
 
 
 def check_option(

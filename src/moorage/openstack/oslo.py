@@ -1,7 +1,5 @@
 """Render the configuration of the oslo libraries: logging, cache, policy and option overrides."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """Choose the nodes of a service's pods."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Build hardened pod templates that run unchanged on Kubernetes and in one-machine mode."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final

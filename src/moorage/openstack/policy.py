@@ -4,8 +4,6 @@ A service starts with a rule that it cannot parse, and refuses everyone that ope
 unknown name. Stored manifests may have either, so both are warnings.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import re

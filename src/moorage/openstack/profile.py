@@ -1,7 +1,5 @@
 """Describe an OpenStack service to the shared manifest builders."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ The URL comes from a user, so the request carries no credential, follows no redi
 The only exception is a port that one-machine mode has published itself.
 """
 
-from __future__ import annotations
-
 import ssl
 from typing import Final
 

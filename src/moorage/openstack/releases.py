@@ -1,9 +1,7 @@
 """Compare OpenStack release names such as 2026.2, and relate them to the versions of a service."""
 
-from __future__ import annotations
-
 import re
-from typing import Final, TypeAlias
+from typing import Final
 
 from .profile import ServiceProfile
 
@@ -16,7 +14,7 @@ _EXACT_VERSION: Final = re.compile(r"v?(\d{2})\.(\d+)\.(\d+)")
 _FIRST_YEAR: Final = 2023
 """Since 2023.1, each of the two releases per year raises a service's major version by one."""
 
-Version: TypeAlias = tuple[int, int, int]
+type Version = tuple[int, int, int]
 
 
 def version_of_tag(tag: str) -> Version | None:

@@ -1,7 +1,5 @@
 """The options of Keystone and Cinder with which users restrict access or place data, and what their absence means."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Look up a server's proxy once. requests would scan all environment variables for each request."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 from urllib.parse import urlsplit

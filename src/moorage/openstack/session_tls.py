@@ -1,7 +1,5 @@
 """Apply our TLS policy to keystoneauth's sessions. urllib3's own policy depends on the Python version."""
 
-from __future__ import annotations
-
 import ssl
 from typing import Any, cast
 

@@ -4,8 +4,6 @@ That operator resets the password of an account that exists, and drops the accou
 with which to look first. So it gives a new User a name that nobody else would choose.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Spec blocks that the resources of all OpenStack services share."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Literal
 
 from moorage.schema.model import Model, field

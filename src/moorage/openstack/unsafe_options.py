@@ -4,8 +4,6 @@ Names are matched in any section and letter case, because options such as `auth_
 from another section.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final, NamedTuple

@@ -4,8 +4,6 @@ uWSGI drops queued requests when it stops, so a preStop hook first waits for end
 connections to finish. A node that sets POD_DRAINED has already removed the endpoint, which skips the first wait.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

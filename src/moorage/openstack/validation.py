@@ -3,8 +3,6 @@
 Rules for deployment blocks take a field path, because a service may have several.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final

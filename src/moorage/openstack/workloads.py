@@ -3,8 +3,6 @@
 The API's objects have the instance's name. Those of other components have the component as a suffix.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Final
 

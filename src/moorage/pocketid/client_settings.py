@@ -3,8 +3,6 @@
 Reconciliation, the adoption guard and export all read this table, so a new setting needs only a spec field and a row.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Metrics shared by all Pocket-ID controllers. Labels contain object names, never their contents."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final, Literal
 

@@ -4,8 +4,6 @@ Up to release 0.8, an omitted `allowedNamespaces` allowed all namespaces. The fi
 `inheritedNamespaces` therefore records those in use. For a new resource there are none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from moorage.core.meta import JsonObject, status_of

@@ -3,8 +3,6 @@
 Generated keys and their digests are random, so they are omitted.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Only Secrets and routes are deleted directly; other children are garbage collect
 are fetched by name, never listed.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.runtime.install import Access

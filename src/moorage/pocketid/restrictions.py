@@ -4,8 +4,6 @@ A stored default lifts no restriction either, because the API server of an earli
 in. It counts once, when it is written. `status.statedDefaults` records the ones that have had their effect.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Read the Pocket-ID settings from the environment. Invalid values use defaults, so a typo cannot stop all clients."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -48,5 +46,5 @@ def _resync(text: str) -> float:
 def _zone(name: str) -> tzinfo:
     try:
         return ZoneInfo(name) if name else UTC
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return UTC

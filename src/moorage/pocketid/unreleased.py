@@ -1,7 +1,5 @@
 """Fields that pocket-id-operator has for servers newer than any that Moorage supports."""
 
-from __future__ import annotations
-
 from typing import Final
 
 _REASON: Final = "it is pocket-id-operator's field for an unreleased Pocket-ID, newer than 2.19"

@@ -3,8 +3,6 @@
 The schema and CEL rules run here too, so that results are the same with an outdated or missing CRD.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Final
@@ -14,14 +12,15 @@ from moorage.core.invisible import has_controls, has_invisible
 from moorage.core.meta import JsonObject, is_terminating, value_at
 from moorage.runtime.validation import validate_model, with_defaults
 from moorage.schema.fielderror import FieldError, duplicate, invalid
-from moorage.schema.kind import Kind, R
+from moorage.schema.kind import Kind
+from moorage.schema.model import Resource
 from moorage.schema.review import Admission, Finding, Review, Verdict
 
 from .tenancy.selection import same_instance, selector_errors
 from .types.references import REPLACING, Claim
 from .unreleased import unreleased_fields
 
-Check = Callable[[R, Review], Iterable[Finding]]
+type Check[R] = Callable[[R, Review], Iterable[Finding]]
 
 RESERVED_CLAIMS: Final = frozenset({
     "given_name", "family_name", "name", "email", "email_verified", "preferred_username", "display_name", "picture",
@@ -29,7 +28,7 @@ RESERVED_CLAIMS: Final = frozenset({
 })  # fmt: skip
 
 
-def admission(
+def admission[R: Resource](
     kind: Kind[R], checks: Sequence[Check[R]], conflict_keys: Callable[[JsonObject], Iterable[str]]
 ) -> Admission:
     """Build a kind's admission. Objects that share a conflict key are checked against each other."""
@@ -54,7 +53,7 @@ def boolean_annotations(*annotations: str) -> Check[Any]:
     return words
 
 
-def validate(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
+def validate[R: Resource](kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
     """Return all findings. `Admission.judge` later drops errors that the stored object already had."""
     return validate_model(kind, review, lambda parsed: (item for rule in checks for item in rule(parsed, review)))
 

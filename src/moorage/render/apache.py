@@ -4,15 +4,13 @@ Values that could be misread or start another directive are refused. The rules f
 `ap_resolve_env`, and are tested against the real server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.redaction import is_secret_name
 
-Lines: TypeAlias = tuple[str, ...]
+type Lines = tuple[str, ...]
 
 _CONTROL: Final = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 _BARE: Final = re.compile(r"[A-Za-z0-9_./:,=%!-]+")

@@ -1,7 +1,5 @@
 """Immutable Secrets and ConfigMaps whose names contain a hash of their content."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from dataclasses import dataclass

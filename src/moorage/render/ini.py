@@ -1,13 +1,11 @@
 """Encode INI files so that oslo.config reads each value back exactly. Values that it would misread are refused."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from typing import Final, TypeAlias
+from typing import Final
 
-IniSection: TypeAlias = Mapping[str, str | Sequence[str]]
+type IniSection = Mapping[str, str | Sequence[str]]
 """A sequence is a multi-valued option, written as one line per value."""
 
 _CONTROL: Final = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")

@@ -4,8 +4,6 @@ Changes go before background work, such as resyncs. Within each priority, the re
 one server are served in order of arrival.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, OrderedDict
 from dataclasses import dataclass

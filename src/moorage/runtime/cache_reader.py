@@ -1,7 +1,5 @@
 """The view of the caches that watches and placements get."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from moorage.core.meta import JsonObject, Key, ResourceType

@@ -1,10 +1,8 @@
 """Planned writes to the child objects of a resource, and the helpers that perform them."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, Generic, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from moorage.core.meta import JsonObject, ResourceType, is_terminating, key_of
 from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, TooLarge
@@ -18,9 +16,6 @@ if TYPE_CHECKING:
 
     from .context import ReconcileContext
 
-Step = TypeVar("Step", bound=str)
-State = TypeVar("State")
-Action = TypeVar("Action")
 
 REFUSED_WRITES: Final = (ForeignObject, Forbidden, Invalid, BadRequest, TooLarge)
 """Errors that an immediate retry cannot fix. Pass them to `refusal_for`."""
@@ -92,11 +87,11 @@ class Prune:
     confidential: tuple[str, ...] = ()
 
 
-ChildAction: TypeAlias = Ensure | Project | Create | Remove | HandOver | TakeOver
+type ChildAction = Ensure | Project | Create | Remove | HandOver | TakeOver
 
 
 @dataclass(frozen=True, slots=True)
-class Refusal(Generic[Step]):
+class Refusal[Step: str]:
     """A refused write, with the reason and message for the condition of its step."""
 
     step: Step
@@ -104,7 +99,9 @@ class Refusal(Generic[Step]):
     message: str
 
 
-def refusal_for(step: Step, error: ForeignObject | Forbidden | Invalid | BadRequest | TooLarge) -> Refusal[Step] | None:
+def refusal_for[Step: str](
+    step: Step, error: ForeignObject | Forbidden | Invalid | BadRequest | TooLarge
+) -> Refusal[Step] | None:
     """Describe a refused write. Return None if the namespace is terminating, which is not a failure."""
     if isinstance(error, ForeignObject):
         return Refusal(step, "ForeignObject", str(error))
@@ -112,7 +109,7 @@ def refusal_for(step: Step, error: ForeignObject | Forbidden | Invalid | BadRequ
 
 
 @dataclass(frozen=True, slots=True)
-class StepResult(Generic[State, Step]):
+class StepResult[State, Step: str]:
     """The state after the last successful action of a step, and why the step stopped early, if it did."""
 
     state: State
@@ -120,7 +117,7 @@ class StepResult(Generic[State, Step]):
     namespace_terminating: bool = False
 
 
-async def apply_step(
+async def apply_step[Step: str, Action, State](
     step: Step,
     actions: Iterable[Action],
     state: State,

@@ -3,8 +3,6 @@
 Writes are fenced by leadership and update the cache immediately, so a reconcile reads its own writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -279,7 +277,7 @@ class ReconcileContext:
         uid = str(obj["metadata"].get("uid", ""))
         try:
             response = await self.client.delete(rt, key, uid=uid or None, propagation=propagation)
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             response = None
         self._settled.pop((rt, key), None)
         if response is not None and (response.get("metadata") or {}).get("deletionTimestamp"):

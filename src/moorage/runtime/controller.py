@@ -3,8 +3,6 @@
 Each key is reconciled by one worker at a time. An exception is logged, counted and retried with backoff.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

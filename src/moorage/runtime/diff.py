@@ -1,7 +1,5 @@
 """Compute merge patches (RFC 7386)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 A changed or missing value is drift. Server defaults, and fields or list items added by others, are not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -46,7 +44,7 @@ def _list_contains(live: Sequence[Any], desired: Sequence[Any]) -> bool:
     Scalar lists must be equal. Lists of objects must contain ours in order, possibly with others between them.
     """
     if not any(isinstance(item, Mapping) for item in desired):
-        return len(live) == len(desired) and all(map(contains, live, desired))
+        return len(live) == len(desired) and all(map(contains, live, desired, strict=True))
     rest = iter(live)
     return all(any(contains(item, value) for item in rest) for value in desired)
 

@@ -4,8 +4,6 @@ Recording never blocks or raises; a failed write is logged and counted. An Event
 count continues after a restart.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import time

@@ -1,7 +1,5 @@
 """Move the ownership of fields between field managers."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from moorage.core.meta import JsonObject, ResourceType, key_of

@@ -1,7 +1,5 @@
 """The `/healthz`, `/readyz` and `/metrics` endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from aiohttp import web

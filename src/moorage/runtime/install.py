@@ -3,8 +3,6 @@
 The webhooks point to the Service moorage-system/moorage-webhook. The running operator adds their CA bundle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal

@@ -5,8 +5,6 @@ granting a role that was just revoked. While one may arrive, the resource is com
 keeps its finalizer and its records of what it may have granted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection

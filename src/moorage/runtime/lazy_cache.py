@@ -4,8 +4,6 @@ Every object is known by a `Stub` of its metadata, so the cache can tell that an
 Reading a stub raises `NotLoaded`; the reconciler then fetches the object and starts again.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ after we have seen it unchanged for its whole duration. A request that was alrea
 term, so the Lease also tells a successor whether to expect any (see `late_requests`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

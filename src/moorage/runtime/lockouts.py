@@ -4,8 +4,6 @@ A refused credential waits for a delay that grows with the count. Any other cred
 be the repair. Each resource stores its refusals in `status.health.refusals`, so a restart causes no attempt.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Hashable
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 The locks are in memory, because only the leader reconciles. Read any durable state again after acquiring one.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Hashable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Configure console or JSON logging. Secrets are redacted, and tracebacks omit local variables."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, MutableMapping
 from typing import Any

@@ -3,8 +3,6 @@
 Labels never contain messages. Only the `moorage_resource_` metrics name reconciled objects.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass

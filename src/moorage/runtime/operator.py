@@ -4,8 +4,6 @@ Every replica fills its caches, so that admission can check for conflicts and a 
 runs controllers, and it lists everything again first, because its watches may have fallen behind.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import math

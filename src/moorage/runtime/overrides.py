@@ -1,7 +1,5 @@
 """Warn where defaulting replaces a written value, because the stored object then differs from its manifest."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Refuse to take over objects that belong to someone else, and say how to free their names without losing data."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.errors import TransportError

@@ -1,7 +1,5 @@
 """Describe stored objects that do not fit their model, such as those written under another operator's CRD."""
 
-from __future__ import annotations
-
 from pydantic import ValidationError
 
 

@@ -4,21 +4,14 @@ A rule returns Satisfied, a plan or an outcome. Rules within a group are indepen
 earlier ones. `decide` and `report` evaluate the same rules, so the conditions always match the decision.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, Generic, TypeAlias, TypeVar
+from typing import Final
 
 from moorage.core.conditions import Condition, aggregate, false, true
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 
 from .clusters.placement import UNAVAILABLE
-
-State = TypeVar("State")
-Plan = TypeVar("Plan")
-_StateIn = TypeVar("_StateIn", contravariant=True)
-_PlanOut = TypeVar("_PlanOut", covariant=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,18 +27,20 @@ NOT_APPLICABLE: Final = Satisfied("")
 
 
 @dataclass(frozen=True)
-class Rule(Generic[_StateIn, _PlanOut]):
+class Rule[StateIn, PlanOut]:
     """A check and the condition that reports it. Later groups wait for a `blocking` rule."""
 
     condition: str
-    check: Callable[[_StateIn], Satisfied | _PlanOut | Outcome]
+    check: Callable[[StateIn], Satisfied | PlanOut | Outcome]
     blocking: bool = True
 
 
-Groups: TypeAlias = Sequence[Sequence[Rule[State, Plan]]]
+type Groups[State, Plan] = Sequence[Sequence[Rule[State, Plan]]]
 
 
-def next_decision(groups: Groups[State, Plan], state: State, recheck: Callable[[State], float]) -> Plan | Outcome:
+def next_decision[State, Plan](
+    groups: Groups[State, Plan], state: State, recheck: Callable[[State], float]
+) -> Plan | Outcome:
     """Return the first plan, or else the most urgent outcome. `recheck` gives the seconds until the next reconcile."""
     unmet: list[Outcome] = []
     for group in groups:
@@ -62,7 +57,7 @@ def next_decision(groups: Groups[State, Plan], state: State, recheck: Callable[[
     return min([Done(after=recheck(state)), *unmet], key=_urgency)
 
 
-def rule_results(
+def rule_results[State, Plan](
     groups: Groups[State, Plan], state: State
 ) -> Iterator[tuple[Rule[State, Plan], Satisfied | Plan | Outcome | None]]:
     """Yield each rule with its result, or with None if an earlier group blocks it."""
@@ -73,7 +68,7 @@ def rule_results(
         reached = reached and all(isinstance(result, Satisfied) or not rule.blocking for rule, result in found)
 
 
-def rule_conditions(
+def rule_conditions[State, Plan](
     groups: Groups[State, Plan], state: State, stored: Callable[[str], Condition | None]
 ) -> dict[str, Condition]:
     """Derive the conditions by type. One whose rules were not reached keeps its `stored` value, if it has one."""

@@ -4,14 +4,12 @@ A probe repeats by itself for as long as reconciles ask for it. It enqueues its 
 so a steady probe costs no reconcile.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Container
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Final, Protocol, TypeAlias
+from typing import Final, Protocol
 
 from moorage.core.health import PROBE_AT, Check, Result, pending
 from moorage.core.meta import JsonObject, Key, ResourceType, annotations_of
@@ -19,7 +17,7 @@ from moorage.supervision import log_failure, spawn
 
 from .lockouts import Attempts, Credential, Lockouts
 
-Subject: TypeAlias = tuple[ResourceType, Key]
+type Subject = tuple[ResourceType, Key]
 
 INTERVAL: Final = 120.0
 """Default seconds between the runs of a probe."""

@@ -1,7 +1,5 @@
 """Create and prune content-hashed Secrets and ConfigMaps, and tell when a rollout has finished."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ With label tracking, an Application claims every ownerless object whose instance
 prunes it because it is not in Git. That fits retained data, and every child on a target cluster.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, annotations_of, owners_of

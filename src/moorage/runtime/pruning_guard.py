@@ -1,7 +1,5 @@
 """Add the annotations that stop Argo CD's pruning to children that exist already."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ A key is queued at most once and processed by one worker at a time. A key that i
 queued again afterwards.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

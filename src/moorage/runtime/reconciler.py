@@ -5,8 +5,6 @@
 Reconciliation is level-triggered: it receives a key, never the event that caused it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
@@ -32,7 +30,7 @@ from .diff import merge_patch, pruned
 from .late_requests import AWAITING_LATE_REQUESTS, LATE_REQUEST_BOUND
 from .lazy_cache import LazyReflector, NotLoaded
 from .parsing import describe
-from .spec import ControllerSpec, Event, Finalized, Report, State
+from .spec import ControllerSpec, Event, Finalized, Report
 from .status import desired_status
 
 if TYPE_CHECKING:
@@ -322,7 +320,7 @@ class Reconciler:
         await self._write_not_ready(obj, AWAITING_LATE_REQUESTS, message)
         return Waiting(AWAITING_LATE_REQUESTS, message)
 
-    async def _apply_plans(self, ctx: ReconcileContext, state: State) -> tuple[Outcome | Finalized, State]:
+    async def _apply_plans[State](self, ctx: ReconcileContext, state: State) -> tuple[Outcome | Finalized, State]:
         spec = cast("ControllerSpec[State, Any]", self.spec)
         for _ in range(spec.rounds):
             decision = spec.decide(state)

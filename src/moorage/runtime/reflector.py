@@ -5,8 +5,6 @@ receive the missed changes from a new list. The responses to our own writes are 
 event never undoes them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Iterable
@@ -185,7 +183,7 @@ class Reflector:
                     return True
                 served = await self._client.raw("GET", f"/apis/{group}/{version}")
             return not any(item.get("name") == self.resource.plural for item in served["resources"])
-        except (ApiError, ConnectionFailed, KeyError, TypeError):
+        except ApiError, ConnectionFailed, KeyError, TypeError:
             return False
 
     def _report(self, error: Exception) -> None:

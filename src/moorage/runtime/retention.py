@@ -4,8 +4,6 @@ Such a child has an owner reference only under that policy. Otherwise its labels
 of the same name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Read a Gateway's verdict from the status of an HTTPRoute."""
 
-from __future__ import annotations
-
 from moorage.core.conditions import find, from_wire
 from moorage.core.meta import JsonObject, status_of
 

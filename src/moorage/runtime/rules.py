@@ -1,13 +1,7 @@
 """Run the ordered rules of a controller's `decide` phase."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import TypeVar
-
-State = TypeVar("State")
-Result = TypeVar("Result")
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,7 +16,7 @@ class Unknown:
     after: float | None = None
 
 
-def first_result(rules: Iterable[Callable[[State], Result | None]], state: State) -> Result | None:
+def first_result[State, Result](rules: Iterable[Callable[[State], Result | None]], state: State) -> Result | None:
     """Return the result of the first rule that has one. A rule returns None to defer to the next."""
     for rule in rules:
         if (result := rule(state)) is not None:

@@ -3,8 +3,6 @@
 prometheus_client's own series are slow to create, and removing one object's series scans all of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The operator's HTTP listeners, configured by bind address."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 

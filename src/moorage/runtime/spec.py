@@ -1,10 +1,8 @@
 """Declare a controller: its reconcile phases, watches and indexes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import ValidationError
 
@@ -21,9 +19,6 @@ if TYPE_CHECKING:
 
     from .clusters.placement import Placement
     from .context import ReconcileContext
-
-State = TypeVar("State")
-Plan = TypeVar("Plan")
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,7 +159,7 @@ def by_index(resource: ResourceType, index: str, value: Callable[[JsonObject], s
 
 
 @dataclass(frozen=True)
-class ControllerSpec(Generic[State, Plan]):
+class ControllerSpec[State, Plan]:
     """The controller of one kind.
 
     Args:

@@ -1,7 +1,5 @@
 """Build the status to store from a controller's report."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final

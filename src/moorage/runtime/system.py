@@ -3,8 +3,6 @@
 Modules load on first use, so `moorage lint` never imports controllers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,22 +1,19 @@
 """Tasks that never outlive their caller. Each is cancelled once and awaited, so it must not swallow cancellation."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 import structlog
 
 from moorage.supervision import spawn
 
-T = TypeVar("T")
 _log = structlog.get_logger("moorage.operator")
 
 
 @contextlib.asynccontextmanager
-async def background(
+async def background[T](
     work: Coroutine[Any, Any, T], name: str, *, endless: bool = True
 ) -> AsyncIterator[asyncio.Task[T]]:
     """Run a task for the duration of a block. An `endless` task that returns is logged as a bug.

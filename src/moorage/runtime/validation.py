@@ -1,7 +1,5 @@
 """Defaulting and validation for kinds whose admission is their schema plus checks on the parsed model."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -10,7 +8,8 @@ from pydantic import ValidationError
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
 from moorage.schema.fielderror import forbidden
-from moorage.schema.kind import Kind, R
+from moorage.schema.kind import Kind
+from moorage.schema.model import Resource
 from moorage.schema.review import Finding, Review, Verdict, to_verdict, verdict
 from moorage.schema.structural import check
 
@@ -25,7 +24,7 @@ def with_defaults(kind: Kind[Any], obj: JsonObject) -> JsonObject:
     return completed
 
 
-def validate_model(kind: Kind[R], review: Review, findings: Callable[[R], Iterable[Finding]]) -> Verdict:
+def validate_model[R: Resource](kind: Kind[R], review: Review, findings: Callable[[R], Iterable[Finding]]) -> Verdict:
     """Check the schema and, if the object matches it, add the findings about the parsed model."""
     structural = check(kind.structural, review.object, review.old)
     if structural.errors:

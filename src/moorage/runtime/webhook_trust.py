@@ -1,7 +1,5 @@
 """Check that the API server trusts the webhooks' certificate, before the replica reports that it is ready."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -46,7 +44,7 @@ class TrustCheck:
         for rt in (MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS):
             try:
                 configuration = await self.client.get(rt, Key("", CONFIGURATION))
-            except (NotFound, Forbidden):  # not registered, or managed without giving us access
+            except NotFound, Forbidden:  # not registered, or managed without giving us access
                 continue
             if not all(_trusts(webhook["clientConfig"], chain) for webhook in configuration.get("webhooks") or ()):
                 return f"the caBundle of {rt.kind} {CONFIGURATION} does not include the certificate's issuer"

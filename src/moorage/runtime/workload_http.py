@@ -1,7 +1,5 @@
 """Send HTTP requests to the Services and pods that a controller manages."""
 
-from __future__ import annotations
-
 import ssl
 from typing import Final, Protocol
 

@@ -3,11 +3,9 @@
 Messages match kube-apiserver's. Recursion into the value is in `validate.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from decimal import Decimal
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from .equality import same
 from .fielderror import FieldError, format_value, invalid, not_supported, too_long, too_many, type_invalid
@@ -16,7 +14,7 @@ from .formats import FORMATS, INTEGER_RANGES
 from .gopattern import compile_pattern
 from .node import Node
 
-Check: TypeAlias = Callable[[Any, Path, list[FieldError]], None]
+type Check = Callable[[Any, Path, list[FieldError]], None]
 _IN_BODY: Final = "in body"
 _FITS_64: Final = INTEGER_RANGES["int64"]
 _LARGEST_FLOAT: Final = 3.4028234663852886e38

@@ -1,7 +1,5 @@
 """Apply schema defaults, and drop nulls from fields that are not nullable. Idempotent."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.core.jsoncopy import copied

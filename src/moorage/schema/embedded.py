@@ -1,7 +1,5 @@
 """Validate apiVersion, kind and metadata of `x-kubernetes-embedded-resource` fields, like kube-apiserver."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Type-strict JSON equality, as in Kubernetes: `1` equals neither `true` nor `1.0`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 
@@ -13,5 +11,5 @@ def same(one: Any, other: Any) -> bool:
     if isinstance(one, dict):
         return one.keys() == other.keys() and all(same(value, other[key]) for key, value in one.items())
     if isinstance(one, list):
-        return len(one) == len(other) and all(map(same, one, other))
+        return len(one) == len(other) and all(map(same, one, other, strict=True))
     return bool(one == other)

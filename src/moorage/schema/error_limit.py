@@ -1,20 +1,17 @@
 """Limit how many similar validation errors or warnings are reported."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from typing import Final, TypeVar
+from typing import Final
 
 from .fielderror import INDEX, NO_VALUE, FieldError
 
-F = TypeVar("F", FieldError, str)
 MAX_SIMILAR: Final = 20
 _WORD: Final = re.compile(r"\b[a-z]{3,}\b")
 
 
-def limit_similar(findings: Iterable[F]) -> Iterator[F]:
+def limit_similar[F: (FieldError, str)](findings: Iterable[F]) -> Iterator[F]:
     """Yield the first findings of each kind, then a count of the rest. Strings must start with `path: `."""
     seen: Counter[tuple[str, str]] = Counter()
     last: dict[tuple[str, str], F] = {}

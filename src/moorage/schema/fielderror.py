@@ -1,7 +1,5 @@
 """Field errors, formatted like apimachinery's `field.Error`."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,8 +1,6 @@
 """Field paths as linked tuples: cheap to extend, and formatted only when an error needs them."""
 
-from __future__ import annotations
-
-from typing import Any, TypeAlias
+from typing import Any
 
 
 class MapKey(str):
@@ -11,7 +9,7 @@ class MapKey(str):
     __slots__ = ()
 
 
-Path: TypeAlias = tuple[Any, str | int] | None
+Path = tuple[Any, str | int] | None
 """None for the root, otherwise (parent path, property name or index)."""
 
 

@@ -1,7 +1,5 @@
 """OpenAPI string formats as kube-apiserver 1.36 validates them. Unknown formats accept any value."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import unicodedata

@@ -3,8 +3,6 @@
 Patterns are user-supplied and run on the event loop, where a backtracking engine could hang the server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache

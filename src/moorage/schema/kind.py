@@ -1,11 +1,9 @@
 """A custom resource kind: its names, model and CRD."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from moorage.core.meta import JsonObject, ResourceType
 
@@ -16,11 +14,9 @@ from .rule import Column
 if TYPE_CHECKING:
     from .structural import Structural
 
-R = TypeVar("R", bound=Resource)
-
 
 @dataclass(frozen=True)
-class Kind(Generic[R]):
+class Kind[R: Resource]:
     """A namespaced custom resource kind. `doc` is its description, and `columns` appear in `kubectl get`."""
 
     group: str

@@ -1,7 +1,5 @@
 """Find duplicates in lists whose `x-kubernetes-list-type` is set or map."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Hashable
 from functools import partial
@@ -29,7 +27,7 @@ def _key_value(node: Node, item: dict[str, Any], key: str) -> Any:
 def _frozen(value: Any) -> Hashable:
     if isinstance(value, dict | list):
         return "json", json.dumps(value, sort_keys=True)
-    return type(value), value
+    return type(value).__name__, value
 
 
 has_lists: Final = partial(anywhere, "lists", lambda node: node.list_type in ("set", "map"))

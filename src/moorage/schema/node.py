@@ -3,14 +3,12 @@
 Recursive types produce cycles. The schema is assumed to be valid (see `crd/schema_validation.py`).
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import partial
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 
@@ -24,7 +22,7 @@ class _Missing(Enum):
 MISSING: Final = _Missing.MISSING
 """An absent value. None would be JSON null."""
 
-Kinds: TypeAlias = frozenset[type]
+type Kinds = frozenset[type]
 _KINDS: Final[Mapping[str, Kinds]] = {
     "object": frozenset({dict}),
     "array": frozenset({list}),

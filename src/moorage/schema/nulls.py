@@ -1,7 +1,5 @@
 """Handle the nulls of server-side apply, which gives the same result for `tls: {}` and for `tls: null`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

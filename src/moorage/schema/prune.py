@@ -1,7 +1,5 @@
 """Find and remove unknown fields. Root and embedded resources keep apiVersion, kind and metadata."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Final
 

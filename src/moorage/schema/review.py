@@ -1,12 +1,10 @@
 """Admission types: the request (Review), the result (Verdict) and a kind's hooks (Admission)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 from moorage.core.masked_text import MASKED, masked_fields
 from moorage.core.meta import JsonObject, ResourceType
@@ -16,7 +14,7 @@ from .fielderror import ErrorType, FieldError, forbidden
 from .kind import Kind
 from .validation_result import Verdict as Verdict
 
-Finding: TypeAlias = FieldError | str
+type Finding = FieldError | str
 """A FieldError rejects the object, and a string is a warning."""
 
 

@@ -1,7 +1,5 @@
 """Declarations of CEL validation rules and printer columns for CRDs."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Status fields that several kinds share."""
 
-from __future__ import annotations
-
 from typing import Any, Final, Literal, Protocol
 
 from moorage.core.edits import HeldChange

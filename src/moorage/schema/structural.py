@@ -1,7 +1,5 @@
 """Prune, default and validate objects with a compiled structural schema. CEL is loaded only when a rule runs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -3,8 +3,6 @@
 Errors in values that did not change are collected separately (ratcheting).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Final
 

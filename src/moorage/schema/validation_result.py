@@ -1,7 +1,5 @@
 """The result of validating an object."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from .fielderror import FieldError

@@ -1,7 +1,5 @@
 """Replay one recorded request through the engine's functions, in the server's order but without a server."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Mapping, Sequence

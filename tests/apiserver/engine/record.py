@@ -7,8 +7,6 @@ A scenario (scenarios/*.yaml) is a list of steps. After a step with `served`, re
 normalised, so that recordings are the same in every run.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import ssl

@@ -1,7 +1,5 @@
 """The engine produces the same object or error as kube-apiserver for each recorded request."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

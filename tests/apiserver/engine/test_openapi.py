@@ -1,7 +1,5 @@
 """OpenAPI documents are consistent, and contain what kubectl needs to validate, explain and apply."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -1,7 +1,5 @@
 """JSON merge patch (RFC 7396), JSON patch (RFC 6902) and strategic merge patch."""
 
-from __future__ import annotations
-
 import copy
 from typing import Any
 

@@ -1,7 +1,5 @@
 """RBAC decisions, rule reviews and escalation checks. Expected messages come from kube-apiserver."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.apiserver.rbac import Attributes, Authorizer, RoleNotFound, aggregate, cluster_role_bindings, cluster_roles

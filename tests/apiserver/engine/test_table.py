@@ -1,7 +1,5 @@
 """Tables print what kube-apiserver printed for the same objects (cases/tables.json)."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime

@@ -14,10 +14,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.real.environments import SYSTEM_PYTHON
 from tests.real.wheels import run
 from uv import find_uv_bin
-
-from tests.real.environments import SYSTEM_PYTHON
 
 from moorage.node.images.store import default_cache
 

@@ -1,7 +1,5 @@
 """Stores on both backends. The tests share one etcd and use a prefix each."""
 
-from __future__ import annotations
-
 import base64
 import os
 import uuid

@@ -4,8 +4,8 @@ import bz2
 import gzip
 import lzma
 import shutil
-import subprocess
 import tarfile
+from compression import zstd
 
 import pytest
 from click.testing import CliRunner
@@ -18,12 +18,7 @@ from moorage.delegation.identity.caller import AuthType, Caller
 from moorage.delegation.maintenance import maintain
 from moorage.delegation.tokens.rotation import ConfirmBody, confirm_rotation
 
-
-def zstd(data):
-    return subprocess.run(["zstd", "-c"], input=data, capture_output=True, check=True).stdout
-
-
-COMPRESSORS = [gzip.compress, bz2.compress, lzma.compress, pytest.param(zstd, marks=pytest.mark.e2e)]
+COMPRESSORS = [gzip.compress, bz2.compress, lzma.compress, zstd.compress]
 
 
 @pytest.fixture

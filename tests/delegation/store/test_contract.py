@@ -1,7 +1,5 @@
 """Behavior that both backends share."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

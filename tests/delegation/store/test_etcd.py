@@ -1,7 +1,5 @@
 """TLS, failover and partitions of the etcd backend."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Files, processes and failures of the SQLite backend."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sqlite3

@@ -110,7 +110,7 @@ def test_each_broken_rule_is_named(claims, reasons):
     problems = list(token(**claims).problems(URL, 600, NOW))
 
     assert len(problems) == len(reasons), problems
-    assert all(map(str.startswith, problems, reasons)), problems
+    assert all(map(str.startswith, problems, reasons, strict=False)), problems
 
 
 def test_audit_has_only_bounded_identifiers():

@@ -1,7 +1,5 @@
 """Each test module shares one `moorage up`, and each test gets its own API client."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 
 import pytest

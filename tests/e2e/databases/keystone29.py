@@ -1,7 +1,5 @@
 """A test-only image of Keystone 29: the shipped recipe and its lock file, with another pin for Keystone itself."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

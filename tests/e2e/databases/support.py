@@ -1,7 +1,5 @@
 """Manifests for a Keystone on a database server, and clients that log in continuously."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections import Counter

@@ -3,8 +3,6 @@
 The tests share one Keystone, and each leaves it Ready. Clients log in through the Service.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Keystone on a real PostgreSQL, from a wrong password to a login."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Upgrade Keystone 29 to 30 on a real MariaDB, while clients log in and validate a token of the old release."""
 
-from __future__ import annotations
-
 import asyncio
 
 import aiohttp

@@ -127,7 +127,7 @@ class KeystoneSite(Site):
 
         try:
             return self.call(in_time)
-        except (aiohttp.ClientError, TimeoutError):
+        except aiohttp.ClientError, TimeoutError:
             return False
 
     async def _list_projects(self, api):

@@ -52,7 +52,7 @@ class SignOn(Site):
     def users_succeed(self):
         try:
             return asyncio.run(self._log_in())
-        except (AssertionError, OSError):  # no login form, or no connection
+        except AssertionError, OSError:  # no login form, or no connection
             return False
 
     async def _log_in(self):

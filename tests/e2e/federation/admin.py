@@ -1,7 +1,5 @@
 """Create the federation objects that a login needs, for tests without an operator."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

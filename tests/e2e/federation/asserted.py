@@ -1,7 +1,5 @@
 """Federated logins at a real Keystone without a provider: its Apache sets the claims that a test asks for."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager

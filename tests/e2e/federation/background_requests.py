@@ -1,7 +1,5 @@
 """Repeat a request at a fixed rate in the background and collect unexpected responses."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """A scriptless browser with cookies, redirects and forms."""
 
-from __future__ import annotations
-
 import html.parser
 import ssl
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """One shared deployment per worker. Each test must restore its state."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 
 import pytest

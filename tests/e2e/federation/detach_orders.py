@@ -1,7 +1,5 @@
 """Detach LDAP, OIDC and SAML backends from a two-replica Keystone in a given order."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -3,8 +3,6 @@
 An ordinary realm is attached beside them, under another protocol so that each protocol has one provider.
 """
 
-from __future__ import annotations
-
 import json
 from urllib.parse import urlencode
 

@@ -1,7 +1,5 @@
 """Attach the three test providers to a hand-run Keystone, as its owner would."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Reproduce and undo each failure in docs/reference/failed-logins.md, returning what the user sees."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """Run `moorage up` with a fake provider and a TLS gateway, initially without backends."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import ssl

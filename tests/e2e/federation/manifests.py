@@ -1,7 +1,5 @@
 """Adapt the OIDC and SAML examples to test addresses without adding fields, so that the examples are tested."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

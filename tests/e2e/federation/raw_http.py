@@ -3,8 +3,6 @@
 It runs in a thread, because an event loop may leave the socket open after the peer closes it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Set up the three test providers as realms of a real Keycloak."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Run the Apache sidecar from unmodified rendered files in a bubblewrap sandbox."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """The sidecar refuses foreign targets and survives request floods."""
 
-from __future__ import annotations
-
 from urllib.parse import urlencode, urlsplit
 
 import pytest

@@ -1,7 +1,5 @@
 """Real logins through a cloud's own providers: before their adoption, with the export, and on the way back."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from urllib.parse import quote

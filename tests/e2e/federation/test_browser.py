@@ -1,7 +1,5 @@
 """Logins with Chromium over HTTPS, which runs the pages' scripts and applies real cookie rules."""
 
-from __future__ import annotations
-
 import pytest
 from tests.e2e.federation.federated_keystone import ACME, BETA, CORP, USERS
 from tests.e2e.federation.standalone import StandaloneKeystone

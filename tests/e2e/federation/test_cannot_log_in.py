@@ -1,7 +1,5 @@
 """Each row of docs/reference/failed-logins.md matches the responses and logs of real servers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ tests/keystone/service/test_detach_orders.py covers every order with simulated p
 runs in `make acceptance` and the others in `make soak`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """The recipe in docs/guides/ldap-maintenance.md that gives a person one user for a password and single sign-on."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator

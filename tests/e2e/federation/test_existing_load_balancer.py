@@ -1,7 +1,5 @@
 """A hand-run Keystone behind a load balancer that ends TLS, with a provider whose responses the test controls."""
 
-from __future__ import annotations
-
 import secrets
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Forged claims, tokens, assertions and paths are refused or have no effect."""
 
-from __future__ import annotations
-
 import base64
 import itertools
 import json

@@ -1,7 +1,5 @@
 """docs/guides/horizon.md on a real Horizon, Keystone, OpenLDAP and Keycloak, with Chromium."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

@@ -1,7 +1,5 @@
 """OIDC and SAML logins through a real Keycloak, with Chromium, a plain client and bearer tokens."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterator

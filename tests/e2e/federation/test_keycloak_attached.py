@@ -1,7 +1,5 @@
 """The operator attaches a real Keycloak by its published metadata, on one machine and on kube-apiserver."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The tests run in file order. Each leaves the backends attached, and the last detaches them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """The sidecar under a URL prefix, behind an ingress that keeps the prefix and one that strips it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """With several replicas on MariaDB, SAML logins complete, replays fail and rollouts lose no requests."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 

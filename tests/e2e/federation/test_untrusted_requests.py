@@ -1,7 +1,5 @@
 """Anonymous requests cannot make the deployed sidecar fetch, register or wait."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ permissions and distinguishes replicas in the audit log. A private hosts file (b
 forwarder replaces the webhook's Service.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -3,8 +3,6 @@
 Takes a kubeconfig, a data directory and extra images as NAME=FOLDER. Runs the operator's manifests unchanged.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys

@@ -1,7 +1,5 @@
 """`moorage run` deploys a Pocket-ID and attaches a client on a real kube-apiserver, using its own ServiceAccount."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Iterator

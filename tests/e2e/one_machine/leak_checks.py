@@ -3,8 +3,6 @@
 Report only the location and the secret's name, never its value.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -4,8 +4,6 @@ Tests can stop, kill and restart it on the same data. If a killed machine left p
 more to stop them.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os

@@ -3,8 +3,6 @@
 The recipe contains the fake's sources, and uv installs their dependencies from the lock files.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The tests share one machine and one backend, and each restores their state.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

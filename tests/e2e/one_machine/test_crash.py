@@ -1,7 +1,5 @@
 """`moorage up` is killed at several stages and restarted on the same data, and converges without orphans."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 

@@ -1,7 +1,5 @@
 """Deleting backends and whole namespaces on one machine leaves nothing behind."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 

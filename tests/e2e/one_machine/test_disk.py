@@ -1,7 +1,5 @@
 """With a full disk, writes fail clearly and reads work. Writes resume once there is space."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import subprocess

@@ -1,7 +1,5 @@
 """Use, administer, back up and move a machine with real Keystone, OpenLDAP and the `openstack` command."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -4,8 +4,6 @@ The pod runs the fake (`tests.fakes.pocketid.deployed`). Like the real server, i
 environment, keeps its data on the volume, and refuses to start with another encryption key.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

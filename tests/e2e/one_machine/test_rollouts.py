@@ -1,7 +1,5 @@
 """Adding and removing the sidecar loses no connection, although the Service's endpoints lag behind the pods."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

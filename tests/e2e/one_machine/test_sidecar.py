@@ -3,8 +3,6 @@
 The providers' endpoints are declared but not served, because these tests need no federated login.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 import pytest

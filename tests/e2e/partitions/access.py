@@ -1,7 +1,5 @@
 """The resources that a history declares, the access that they give, and the edits that change it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The record of one run: what was declared, what the servers allowed, and which faults happened."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Derives a history's faults and edits from its seed, before anything runs."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from enum import Enum

@@ -1,7 +1,5 @@
 """The rules that every history must keep. Each yields a sentence for each violation."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """`moorage run` on a real kube-apiserver, with only the RBAC rules of `moorage crds`."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

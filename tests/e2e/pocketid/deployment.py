@@ -3,8 +3,6 @@
 Do not add fields here: the tests must cover what users copy.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import os

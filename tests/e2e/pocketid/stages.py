@@ -3,8 +3,6 @@
 The caller supplies a way to kill and restart the operator, so the stages work wherever it runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager

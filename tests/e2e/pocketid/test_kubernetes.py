@@ -1,7 +1,5 @@
 """The client lifecycle with `moorage run` on a real kube-apiserver, using only the RBAC rules of `moorage crds`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

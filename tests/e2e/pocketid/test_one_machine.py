@@ -1,7 +1,5 @@
 """The client lifecycle with `moorage up`, which is killed and restarted along the way."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

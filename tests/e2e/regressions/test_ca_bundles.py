@@ -1,7 +1,5 @@
 """Logins work for declared directories with different CAs."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Iterator

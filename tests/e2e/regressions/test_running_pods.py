@@ -1,7 +1,5 @@
 """Cases that need running pods: shell syntax in fields, directory ports and SQLite's replica limit."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import AsyncIterator, Iterator

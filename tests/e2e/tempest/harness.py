@@ -1,7 +1,5 @@
 """OpenStack's API test suite, Tempest, against examples/cinder with two Ceph backends and the backup service."""
 
-from __future__ import annotations
-
 import asyncio
 import configparser
 import contextlib

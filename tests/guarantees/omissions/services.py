@@ -83,7 +83,7 @@ class OnMachine(Example):
             await self.api.client.apply(
                 self.kind.resource, {"metadata": self.key._asdict(), "spec": self.completed(spec)}
             )
-        except (Invalid, BadRequest):
+        except Invalid, BadRequest:
             return False
 
         await self.settle()

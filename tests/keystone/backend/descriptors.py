@@ -1,7 +1,5 @@
 """Build SAML and OIDC metadata for tests. The certificates' private keys are discarded."""
 
-from __future__ import annotations
-
 import base64
 import json
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Attach and roll out an OIDC backend, and read the results."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.core.edits import FORCE_ROLLOUT

@@ -1,7 +1,5 @@
 """Golden cases of KeystoneIdentityBackend. See `tests.keystone.folders`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Bring an LDAP backend to the state in which a test starts."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.core.meta import JsonObject

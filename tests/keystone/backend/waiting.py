@@ -1,7 +1,5 @@
 """Wait for caches and controllers in reconcile tests."""
 
-from __future__ import annotations
-
 from tests.crashpoints import reconcile_until_stable
 from tests.waiting import until
 

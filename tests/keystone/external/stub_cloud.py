@@ -3,8 +3,6 @@
 tests/e2e/existing checks the same behaviour on a real one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import uuid
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The fixed time of the admission reviews in these tests."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 NOW = datetime(2026, 11, 30, tzinfo=UTC)

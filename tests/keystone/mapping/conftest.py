@@ -1,7 +1,5 @@
 """Keystone's own rule processor, one process for a test session."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

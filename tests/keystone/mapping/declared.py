@@ -1,7 +1,5 @@
 """Build backends from mapping rules in Keystone's format, and run admission on them."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -4,16 +4,12 @@ Claims use the same values as the rules, so that rules often match. Each case is
 every leaf from Hypothesis takes far longer than evaluating the case.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Callable, Sequence
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from hypothesis import strategies as st
-
-T = TypeVar("Made")
 
 TYPES = ("HTTP_OIDC_ISS", "HTTP_OIDC_GROUPS", "REMOTE_USER", "HTTP_MELLON_NAME_ID")
 VALUES = (
@@ -33,7 +29,7 @@ CHARACTERS = "0aAzé;:,'\"\\[]{}()\x00\t\n\x1f\x7f\x85\xa0ß٣İ\u2028日\ufeff\
 """Characters that parsers tend to treat specially."""
 
 
-def of_seed(build: Callable[[Random], T]) -> st.SearchStrategy[T]:
+def of_seed[T](build: Callable[[Random], T]) -> st.SearchStrategy[T]:
     """A strategy that calls `build` with a seeded generator, so that a failure shows the built value."""
     return st.integers(0, 2**64 - 1).map(lambda seed: build(Random(seed)))
 
@@ -59,7 +55,7 @@ def _character(random: Random) -> str:
     return "\U0001fffe" if is_recent_or_unassigned else character
 
 
-def _some(random: Random, build: Callable[[Random], T], least: int, most: int) -> list[T]:
+def _some[T](random: Random, build: Callable[[Random], T], least: int, most: int) -> list[T]:
     return [build(random) for _ in range(random.randint(least, most))]
 
 

@@ -1,7 +1,5 @@
 """The engine matches Keystone's RuleProcessor, apart from the order of sets."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from random import Random

@@ -1,7 +1,5 @@
 """The engine predicts the responses of a running Keystone."""
 
-from __future__ import annotations
-
 import json
 import urllib.request
 from http.client import RemoteDisconnected

@@ -1,7 +1,5 @@
 """Detection of slow regexes, and the time limit of `moorage mapping test`."""
 
-from __future__ import annotations
-
 import re
 import signal
 

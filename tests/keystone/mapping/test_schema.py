@@ -1,7 +1,5 @@
 """Admission agrees with Keystone's mapping schema, apart from deliberate restrictions."""
 
-from __future__ import annotations
-
 import copy
 import string
 from random import Random

@@ -1,7 +1,5 @@
 """A simulated login uses only the claims that the sidecar forwards."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A stub cloud that is in use, and manifests for it. Nothing listens at the addresses of their servers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.keystone.external.harness import BACKENDS, CLOUDS, NAMESPACE, REFERENCE

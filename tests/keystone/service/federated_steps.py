@@ -1,7 +1,5 @@
 """Attach and detach federated backends, and read the Keystone's children."""
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

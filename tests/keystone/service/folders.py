@@ -1,7 +1,5 @@
 """Golden cases of Keystone. See `tests.keystone.folders`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.keystone import folders as shared

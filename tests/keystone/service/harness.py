@@ -1,7 +1,5 @@
 """The embedded API server with a simulated node and a stub Identity API. Writes wait for the cache."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -1,7 +1,5 @@
 """The golden cases in tests/cases/keystone-service, by phase."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Read the rendered configuration with the real oslo.config and logging."""
 
-from __future__ import annotations
-
 import configparser
 import json
 import string

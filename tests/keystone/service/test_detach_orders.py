@@ -1,7 +1,5 @@
 """Detaching LDAP, OIDC and SAML backends in any order preserves the others and leaves nothing behind."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import AsyncIterator
 from dataclasses import replace

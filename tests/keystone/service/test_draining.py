@@ -1,7 +1,5 @@
 """How uWSGI's preStop hook detects that the sidecar has finished."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Ports, probes and shutdown timing of pods with a sidecar."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The Keystone controller with federated backends: attach, change, rollover, detach and crashes."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The request timeout protects a real Keystone from a directory that never responds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Key rotation waits for the kubelets, which refresh a Secret up to two and a half minutes late, and for tokens."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

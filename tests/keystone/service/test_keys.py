@@ -1,7 +1,5 @@
 """Rotation of key repositories: properties that must hold for any repository."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

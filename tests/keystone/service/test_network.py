@@ -1,7 +1,5 @@
 """The NetworkPolicy of a federated Keystone before, during and after a rollout."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`moorage render` and `moorage diff` are deterministic for federated backends and expose no generated key."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Old pods keep their ports and their SAML pod until they have stopped, which is later than the end of the rollout."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Redacted pod failure messages in the status, and the database check that produces them."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

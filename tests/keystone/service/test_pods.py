@@ -1,7 +1,5 @@
 """Commands, file modes and rollout triggers of Keystone pods."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """After its image is removed, the sidecar denies logins until every provider is disabled."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any

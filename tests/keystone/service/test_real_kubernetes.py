@@ -1,7 +1,5 @@
 """A real kube-apiserver admits every manifest, and its defaults cause no further writes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The Keystone controller on the embedded API server: attach, rotate, detach and idempotence."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import re

@@ -1,7 +1,5 @@
 """Backends that become ready together cause one rollout, with a bounded delay."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

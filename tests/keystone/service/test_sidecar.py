@@ -1,7 +1,5 @@
 """The requests and claims that the rendered sidecar forwards, on a real Apache."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from urllib.parse import quote

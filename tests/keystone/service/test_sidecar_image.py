@@ -1,7 +1,5 @@
 """The sidecar image's environment and its effect on the Apache modules."""
 
-from __future__ import annotations
-
 import ctypes
 
 import pytest

@@ -1,7 +1,5 @@
 """Anonymous requests cannot make the sidecar fetch, reveal or revoke anything."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

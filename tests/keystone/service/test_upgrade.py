@@ -1,7 +1,5 @@
 """Rolling upgrades on the embedded API server, which runs no admission here, as if the webhook were off."""
 
-from __future__ import annotations
-
 import contextlib
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """An Identity client for the stub and for a real Keystone 30, so that the same tests run on both."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 from datetime import UTC, datetime
 

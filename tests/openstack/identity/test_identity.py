@@ -1,7 +1,5 @@
 """The Identity client against the stub: shared logins, typed errors and redacted messages."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from datetime import UTC, datetime, timedelta

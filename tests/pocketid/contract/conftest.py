@@ -1,7 +1,5 @@
 """The server under test: the fake, or the user's disposable Pocket-ID if `make contract` runs the tests."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path

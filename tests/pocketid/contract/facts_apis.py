@@ -1,7 +1,5 @@
 """Replay scripts for the recordings of APIs, SCIM and metadata-document clients (12, 13 and 15)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.fakes.pocketid.jose import claims_of

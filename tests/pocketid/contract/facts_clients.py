@@ -1,7 +1,5 @@
 """Replay scripts for the recordings of clients, lists, groups and secrets (01, 04 to 08 and 20 to 22)."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

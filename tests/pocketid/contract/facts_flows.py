@@ -1,7 +1,5 @@
 """Replay scripts for the recordings of logins, assertions and redirects (16 and 23 to 25)."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import itertools

@@ -1,7 +1,5 @@
 """Replay scripts for the recordings of groups, users, configuration and rate limits (10, 11 and 17 to 19)."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

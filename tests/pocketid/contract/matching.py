@@ -4,8 +4,6 @@ Placeholders in recorded/ include `<id1>`, `<time sec Z>`, `<secret1: 32 letters
 `<text>`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

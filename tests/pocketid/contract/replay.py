@@ -4,8 +4,6 @@ Per-file scripts supply what the recording omits, such as the owner of `other ke
 n)` runs before a line, and `fact(file, n)` replaces a line that summarises several exchanges.
 """
 
-from __future__ import annotations
-
 import base64
 import io
 import json

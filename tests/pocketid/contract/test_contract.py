@@ -1,7 +1,5 @@
 """The fake matches every exchange recorded from a real Pocket-ID, except for the differences in accepted.yaml."""
 
-from __future__ import annotations
-
 import fnmatch
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Comparing responses with recordings that contain placeholders."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

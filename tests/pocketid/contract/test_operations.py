@@ -1,7 +1,5 @@
 """The behavior that Moorage relies on. These tests run on the fake, and with `make contract` on a real Pocket-ID."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import aiohttp

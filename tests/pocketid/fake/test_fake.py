@@ -1,7 +1,5 @@
 """Features of the fake Pocket-ID that the recordings do not cover: newer versions, faults, logging and logins."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -1,7 +1,5 @@
 """The `env` fixture: a harness on an embedded API server."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The pod is a fake Pocket-ID at the Service's name. Like the real server, it take
 cannot read its data with a different encryption key. Writes wait for the cache to catch up instead of sleeping.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

@@ -1,7 +1,5 @@
 """Create an instance and its children as pocket-id-operator leaves them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.core.meta import JsonObject, owner_reference, ref_of

@@ -1,7 +1,5 @@
 """Parse an instance's spec and render its children, without an API server."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.pocketid.admission import complete

@@ -1,7 +1,5 @@
 """Golden-file tests of the rendered children, from tests/cases/pocketid-instance/render."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A deployed instance converges to the same state after a crash at any write."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path

@@ -5,8 +5,6 @@ Each case lists how it differs from a healthy instance: `spec`, `status` and `an
 error in `look`.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A deployed server's encryption key is stored once and never silently replaced. Data outlives the instance."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.core.meta import Key

@@ -1,7 +1,5 @@
 """`moorage render` builds a deployed instance's children from files alone."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Deployed instances on a real kube-apiserver: every manifest is admitted, and server defaults cause no rewrites."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

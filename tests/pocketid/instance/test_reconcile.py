@@ -1,7 +1,5 @@
 """The instance controller deploys and repairs a server, on the embedded API server with a fake Pocket-ID as its pod."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 

@@ -1,7 +1,5 @@
 """Taking over a server that pocket-id-operator deployed keeps its data and settings."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

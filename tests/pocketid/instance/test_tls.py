@@ -1,7 +1,5 @@
 """For a deployed server with TLS, the operator trusts exactly the certificate in its Secret, regardless of names."""
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Constants and helpers for the PocketIDAPI tests."""
 
-from __future__ import annotations
-
 from tests.fakes.pocketid.model import Api
 
 from .harness import Harness

@@ -3,8 +3,6 @@
 The instance's status is written directly, so that these tests exercise a single controller.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

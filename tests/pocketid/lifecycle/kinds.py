@@ -1,7 +1,5 @@
 """Descriptions of the kinds, for tests that run against several of them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The PocketIDAPI controller: creation, adoption, permissions, CIMD access and deletion."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The API controller revokes the grants of clients outside `allowedNamespaces`, without relying on their reconciles."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The PocketIDUserGroup controller: creation, adoption, members, claims, deletion and server errors."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """A namespace outside `adminNamespaces` can create groups, but cannot adopt existing ones."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Group members that do not exist yet, or that an earlier resource added."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 An object that provably belongs to the resource is deleted. Any other candidate is kept and reported.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

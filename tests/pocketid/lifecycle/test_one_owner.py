@@ -1,7 +1,5 @@
 """Each group, API and user has one owning resource, even when reconciles overlap, and only that one deletes it."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Existing API keys survive a takeover, and a changed email address is not verified."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

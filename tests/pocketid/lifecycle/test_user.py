@@ -1,7 +1,5 @@
 """The PocketIDUser controller: creation, adoption, login links, API keys and deletion."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import json

@@ -1,7 +1,5 @@
 """The first adoption of a user neither enables them nor drops their claims by omission."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.core.outcome import Done

@@ -1,7 +1,5 @@
 """A namespace outside `adminNamespaces` can create ordinary users, but no administrators, and cannot adopt users."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

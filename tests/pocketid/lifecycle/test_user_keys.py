@@ -1,7 +1,5 @@
 """Every API key that the operator creates is either stored in its Secret or deleted. Manually created keys are kept."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any

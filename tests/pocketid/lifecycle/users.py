@@ -1,7 +1,5 @@
 """Constants and helpers for the PocketIDUser tests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.fakes.pocketid.model import STATIC_OWNER, User

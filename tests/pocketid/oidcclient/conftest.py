@@ -1,7 +1,5 @@
 """Harness fixtures for the client controller's tests."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

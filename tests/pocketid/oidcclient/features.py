@@ -1,7 +1,5 @@
 """Builders for a client's optional features: API access, public keys and logos."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.kube.resources import CONFIG_MAPS

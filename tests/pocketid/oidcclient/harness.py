@@ -3,8 +3,6 @@
 Only the instance and clients are reconciled. Groups and APIs are created directly, to isolate the client controller.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator

@@ -5,8 +5,6 @@ nothing to Kubernetes or Pocket-ID. Finally, secrets are tried at the token endp
 authenticate. For a Ready client no other may, unless it is within a rotation overlap or managed externally.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 from collections.abc import AsyncIterator

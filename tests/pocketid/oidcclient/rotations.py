@@ -1,7 +1,5 @@
 """Helpers for the tests of scheduled rotation."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.core.meta import Key

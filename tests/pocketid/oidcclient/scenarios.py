@@ -1,7 +1,5 @@
 """Client scenarios to interrupt with a crash or a lost response, and the final state to compare."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator, Awaitable, Callable

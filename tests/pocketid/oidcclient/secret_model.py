@@ -3,8 +3,6 @@
 The model knows every value, so tests can check whether the stored secret authenticates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta

@@ -4,8 +4,6 @@ The operator, its queues and the server share the clock. It advances only betwee
 Jitter is off so that counts are exact.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Sequence

@@ -3,8 +3,6 @@
 A tenant is a namespace that the instance allows, but does not list in `adminNamespaces`.
 """
 
-from __future__ import annotations
-
 import base64
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Client ownership: adoption by ID or name, recreation, conflicts and moves to another instance."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

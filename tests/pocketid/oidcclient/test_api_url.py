@@ -1,7 +1,5 @@
 """`external.apiUrl` receives the API key and identifies the server, while `external.url` is only published."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

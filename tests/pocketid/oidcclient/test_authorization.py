@@ -1,7 +1,5 @@
 """A namespace outside `adminNamespaces` can create clients, but cannot adopt existing ones."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import copy

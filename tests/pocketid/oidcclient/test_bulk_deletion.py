@@ -4,8 +4,6 @@ Objects in Pocket-ID are deleted first, then the API key and the instance. The i
 run with real finalizers on the embedded API server.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

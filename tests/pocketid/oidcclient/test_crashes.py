@@ -1,7 +1,5 @@
 """After a crash at any write to Kubernetes or Pocket-ID, the stored secret works and a restart converges."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator

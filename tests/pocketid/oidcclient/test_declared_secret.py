@@ -1,7 +1,5 @@
 """Secrets from `clientSecretRef`: the declared value works and replaced ones are retired, even with equal prefixes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

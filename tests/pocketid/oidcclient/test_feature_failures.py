@@ -1,7 +1,5 @@
 """Failures and edge cases of a client's optional features: logos, API access and SCIM."""
 
-from __future__ import annotations
-
 import pytest
 from tests.crashpoints import Fence, Killed, reconcile_until_stable
 from tests.fakes.pocketid.model import Api, Permission, Provider

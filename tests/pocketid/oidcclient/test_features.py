@@ -1,7 +1,5 @@
 """A client's optional features: API access, SCIM, public keys, logos and metadata documents."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A client's allowed groups: the union of references from both sides. Errors never lift the restriction."""
 
-from __future__ import annotations
-
 import pytest
 
 from moorage.core.meta import Key

@@ -3,8 +3,6 @@
 A client that provably belongs to the resource is deleted. Any other candidate is kept and reported.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

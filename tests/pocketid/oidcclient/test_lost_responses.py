@@ -1,7 +1,5 @@
 """Pocket-ID commits a write but the response is lost, for each write in turn. The final state must be the same."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

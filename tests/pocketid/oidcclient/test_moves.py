@@ -1,7 +1,5 @@
 """Moving a client between instances: however a move ends, no client is forgotten and the stored secret works."""
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 from collections.abc import AsyncIterator, Awaitable, Callable

@@ -1,7 +1,5 @@
 """Moving a tenant's client between two instances that are the same server, or only claim to be."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import AsyncIterator
 from pathlib import Path

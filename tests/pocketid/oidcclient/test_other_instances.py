@@ -1,7 +1,5 @@
 """Other namespaces and instances can affect a client only as far as they are authorized."""
 
-from __future__ import annotations
-
 import pytest
 from tests.fakes.pocketid import Fake, serving
 

@@ -1,7 +1,5 @@
 """Clients too large for the shared list cache are fetched individually, without affecting the others."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Badly timed faults in a running operator never widen access, duplicate objects or remove working ones."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 import pytest

@@ -7,8 +7,6 @@ The suite runs a few fixed seeds. To run more, set MOORAGE_LIVES to their number
 is the prefix of the seeds.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

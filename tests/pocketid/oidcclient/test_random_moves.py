@@ -7,8 +7,6 @@ The suite runs a few fixed seeds. To run more, set MOORAGE_MOVES to their number
 is the prefix of the seeds.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import os

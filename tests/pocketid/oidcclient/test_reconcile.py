@@ -1,7 +1,5 @@
 """The client controller's basic lifecycle: creation, rotation, steady state and deletion."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

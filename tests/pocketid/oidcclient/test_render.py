@@ -1,7 +1,5 @@
 """Rendering the credentials Secret, and reading the stored value back after renames."""
 
-from __future__ import annotations
-
 import base64
 import copy
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A client that is recreated manually under the same ID is a different client, which a tenant cannot adopt."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Metrics, events and conditions of clients and external instances, none of which may contain a secret."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -4,8 +4,6 @@ The first convergence takes at most three requests to Pocket-ID, plus one per fe
 page of the shared list, plus one for each feature that the list omits, and writes nothing.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

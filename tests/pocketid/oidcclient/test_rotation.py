@@ -1,7 +1,5 @@
 """The rules for when a client secret is rotated, including across daylight saving changes."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 

@@ -3,8 +3,6 @@
 test_rotation.py tests the scheduling rules alone.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

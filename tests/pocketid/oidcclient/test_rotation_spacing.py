@@ -1,7 +1,5 @@
 """An instance's `minSpacing` holds for concurrent reconciles and across crashes."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

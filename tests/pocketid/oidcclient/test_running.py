@@ -1,7 +1,5 @@
 """A running operator in simulated time: permanent errors are retried every few minutes, transient ones in seconds."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

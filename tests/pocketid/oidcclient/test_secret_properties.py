@@ -1,7 +1,5 @@
 """Properties of the secret rules, for any server state and crash point: the stored secret works and others expire."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 from dataclasses import replace

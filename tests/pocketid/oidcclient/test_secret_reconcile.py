@@ -1,7 +1,5 @@
 """Client secrets through the controller: rotation, overlap, repair, declared values and renames."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from dataclasses import replace

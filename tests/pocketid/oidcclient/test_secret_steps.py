@@ -1,7 +1,5 @@
 """The order of steps that the secret rules take, against the model in secret_model.py."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from itertools import chain, repeat

@@ -1,7 +1,5 @@
 """The rules for identifying the stored client secret and for deleting the others."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -3,8 +3,6 @@
 test_secrets.py tests the same rules alone.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Client settings: declared fields, callback URLs and features that need a newer server."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """A client's lists have a size limit, so that it fits the API server's store and the shared list cache."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A secret that the API server stored is not retired, even if both the response and the watch event are lost."""
 
-from __future__ import annotations
-
 import contextlib
 from typing import Any
 

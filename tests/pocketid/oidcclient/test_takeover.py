@@ -1,7 +1,5 @@
 """First adoption never weakens a client by omission."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

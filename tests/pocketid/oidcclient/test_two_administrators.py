@@ -1,7 +1,5 @@
 """Two instances of one server in namespaces that do not trust each other. Only an administrator's key gives a claim."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any

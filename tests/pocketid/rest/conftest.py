@@ -1,7 +1,5 @@
 """Fixtures for a REST client connected to the fake Pocket-ID over HTTP."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 import pytest

@@ -1,7 +1,5 @@
 """REST errors: classified by code and then status, with bounded, stable messages that do not echo the request."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from email.utils import format_datetime
 from typing import Any

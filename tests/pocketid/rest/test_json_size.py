@@ -1,7 +1,5 @@
 """Estimating a JSON response's decoded size: never too low, and not inflated by one wide character."""
 
-from __future__ import annotations
-
 import json
 import sys
 import tracemalloc

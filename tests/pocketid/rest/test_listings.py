@@ -1,7 +1,5 @@
 """The cached list that reconciles share, and its index by name."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """The memory budget of cached lists: a namespace with many or large servers evicts only its own lists."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from typing import Any

@@ -1,7 +1,5 @@
 """REST operations that need control of the fake. contract/test_operations.py has those that any server can run."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime, timedelta
 

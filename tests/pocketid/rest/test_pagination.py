@@ -1,7 +1,5 @@
 """Pagination: every row is read once, lists that change are read again, and page sizes adapt."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

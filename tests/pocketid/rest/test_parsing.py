@@ -1,7 +1,5 @@
 """Parsing responses: timestamps, versions and malformed bodies."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta, timezone
 from typing import Any

@@ -1,7 +1,5 @@
 """No secret and no value of a request in any error, repr or log, whatever the server echoes."""
 
-from __future__ import annotations
-
 import logging
 import ssl
 import traceback

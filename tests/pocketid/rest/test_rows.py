@@ -1,7 +1,5 @@
 """In a list over the size limit, the largest clients are truncated so that the others stay cached."""
 
-from __future__ import annotations
-
 import pytest
 from tests.fakes.pocketid import Fake
 

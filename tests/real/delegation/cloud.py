@@ -19,7 +19,7 @@ KEYSTONE_CONF = "[auth]\nmethods = password,token,application_credential,ec2cred
 class User:
     """A user with roles on a project. Every user's password is PASSWORD."""
 
-    cloud: "Cloud"
+    cloud: Cloud
     id: str
     name: str
     domain_id: str

@@ -1,7 +1,5 @@
 """The delegation service and an unmodified Glance beside a real Keystone, set up with the commands that users run."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Add Heat to a deployment, with a stack whose webhook adds one Glance image."""
 
-from __future__ import annotations
-
 import configparser
 import contextlib
 import json

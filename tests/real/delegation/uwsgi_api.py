@@ -4,8 +4,6 @@ As by default, uWSGI loads the application once and then forks its workers. Each
 a test can choose which one serves a request.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Write a signed audit log of any length, as one node of a busy cloud would."""
 
-from __future__ import annotations
-
 import uuid
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run a command, and measure its own CPU time and peak memory."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

@@ -12,8 +12,6 @@ In every tenth project, one of the last is from `pipeline` to the workload `depl
 Seeding takes seconds, so nothing is cached.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shlex

@@ -3,8 +3,6 @@
 Apache stands in for the identity provider: it turns two request headers into claims.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Manifests for the large cloud's Keystone, and a folder in which commands run against it."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable, Mapping

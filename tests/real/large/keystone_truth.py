@@ -10,8 +10,6 @@ At scale 1:
 There are 50,000 role assignments besides those of Keystone's bootstrap.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from hashlib import sha256

@@ -5,8 +5,6 @@ Cinder image whose NFS client is a stand-in. With LDAP=1, only Keystone and the 
 this checkout are built.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -4,8 +4,6 @@ As in Kubernetes, a write is defaulted and passed to `track_update`, or passed t
 kind's strategy runs next, and `settled` last. Fields that the strategy sets have no owner.
 """
 
-from __future__ import annotations
-
 from moorage.apiserver.apply.merge import ApplyConflict, ApplyInvalid, apply_object
 from moorage.apiserver.apply.track import settled, track_update
 from moorage.apiserver.apply.values import BadValue

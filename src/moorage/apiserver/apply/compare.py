@@ -1,7 +1,5 @@
 """Compare two objects, yielding the added, modified and removed fields."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -1,10 +1,8 @@
 """Decode and encode `metadata.managedFields`, with Kubernetes' ordering and size limit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from moorage.apiserver.apply.fieldset import FieldSet
 from moorage.core.meta import JsonObject
@@ -42,7 +40,7 @@ class Owned:
     time: str = ""
 
 
-Managers: TypeAlias = dict[Manager, Owned]
+type Managers = dict[Manager, Owned]
 
 
 def decode(entries: Iterable[Mapping[str, Any]] | None) -> Managers:

@@ -3,8 +3,6 @@
 Path elements look like `f:spec`, `k:{"name":"a"}`, `v:"x"` and `i:0`. Only `add` modifies a set.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Server-side apply: merge an applied configuration into the stored object. The caller defaults and validates it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -115,7 +113,7 @@ def _beyond_last_applied(
         return found
     try:
         declared = fields_of(write.types.root, json.loads(text))
-    except (ValueError, AttributeError, TypeError):
+    except ValueError, AttributeError, TypeError:
         return found
     return [(manager, rest) for manager, fields in found if (rest := fields.difference(declared))]
 

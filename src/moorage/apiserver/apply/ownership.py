@@ -1,7 +1,5 @@
 """Field ownership rules shared by server-side apply and ordinary writes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Update `metadata.managedFields` for create, update and patch requests."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 
@@ -98,5 +96,5 @@ def decoded(obj: Mapping[str, Any]) -> Managers:
     """The managers of an object; none if its entries cannot be read."""
     try:
         return decode(obj["metadata"].get("managedFields"))
-    except (ValueError, AttributeError, TypeError):
+    except ValueError, AttributeError, TypeError:
         return {}

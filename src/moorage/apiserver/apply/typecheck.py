@@ -1,7 +1,5 @@
 """Check an applied configuration for undeclared fields and wrong JSON types. Full validation follows the merge."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

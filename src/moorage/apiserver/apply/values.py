@@ -3,8 +3,6 @@
 Inputs are never modified, but results may share parts with them.
 """
 
-from __future__ import annotations
-
 import operator
 from typing import Any, Final
 
@@ -28,7 +26,7 @@ def same(left: Any, right: Any) -> bool:
     if isinstance(left, dict) and isinstance(right, dict):
         return left.keys() == right.keys() and all(same(value, right[name]) for name, value in left.items())
     if isinstance(left, list) and isinstance(right, list):
-        return len(left) == len(right) and all(map(same, left, right))
+        return len(left) == len(right) and all(map(same, left, right, strict=True))
     return isinstance(left, bool) == isinstance(right, bool) and bool(left == right)
 
 
@@ -146,7 +144,7 @@ def _merge_list(node: TypeNode, live: list[Any], applied: Any, path: Path) -> li
             order += [] if element is None else [element]
     items = ((element, left.get(element, ABSENT), right.get(element, ABSENT)) for element in order)
     merged = [merge(node.item, old, new, (*path, element)) for element, old, new in items]
-    unchanged = len(merged) == len(live) and all(map(operator.is_, merged, live))
+    unchanged = len(merged) == len(live) and all(map(operator.is_, merged, live, strict=True))
     return live if unchanged else merged
 
 

@@ -1,7 +1,5 @@
 """Authenticate requests by client certificate or bearer token, and apply impersonation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 from urllib.parse import unquote

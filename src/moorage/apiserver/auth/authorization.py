@@ -1,7 +1,5 @@
 """Authorize requests with the stored RBAC roles and bindings. The authorizer is rebuilt whenever they change."""
 
-from __future__ import annotations
-
 import uuid
 
 from moorage.apiserver.api import Api

@@ -1,7 +1,5 @@
 """TokenReview, SelfSubjectReview and the access reviews, which are evaluated but never stored."""
 
-from __future__ import annotations
-
 from moorage.apiserver.api import Api
 from moorage.apiserver.apply import track_update
 from moorage.apiserver.auth.authorization import Access

@@ -1,7 +1,5 @@
 """POST serviceaccounts/token: issue a ServiceAccount token."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from moorage.apiserver.api import Api

@@ -1,7 +1,5 @@
 """Issue and verify ServiceAccount tokens, which are JWTs bound to an account, a lifetime and audiences."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -97,7 +95,7 @@ class Tokens:
 
         try:
             claims = jwt.decode(token, jwk.ECKey(self._key, self._key), [_ALGORITHM]).claims
-        except (errors.JoseError, ValueError, TypeError):
+        except errors.JoseError, ValueError, TypeError:
             return None
 
         return claims if claims.get("iss") == ISSUER else None

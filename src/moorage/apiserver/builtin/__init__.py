@@ -1,7 +1,5 @@
 """Defaulting, generated fields and validation for built-in kinds, following kube-apiserver 1.36."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorage.apiserver.builtin import coregroup, policies, workloads

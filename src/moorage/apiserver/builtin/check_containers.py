@@ -1,7 +1,5 @@
 """Validate containers: names, images, ports, environment, mounts, resources, probes and hooks."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validate ConfigMaps, Secrets, Services, PersistentVolumeClaims, Events, Endpoints and Leases."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import difflib
@@ -105,7 +103,7 @@ def _json_error(encoded: str) -> str:
     try:
         text = base64.b64decode(encoded).decode()
         json.loads(text)
-    except (binascii.Error, UnicodeDecodeError):
+    except binascii.Error, UnicodeDecodeError:
         return "not text"
     except ValueError:
         return (

@@ -1,7 +1,5 @@
 """Validate pods and pod templates. `docs/reference/one-machine.md` lists the supported rules."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validate PodDisruptionBudgets, NetworkPolicies, RBAC objects and webhook configurations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 from urllib.parse import urlsplit

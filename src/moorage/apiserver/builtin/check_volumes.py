@@ -1,7 +1,5 @@
 """Validate a pod's volumes and the files that they project."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

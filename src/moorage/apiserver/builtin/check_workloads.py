@@ -1,7 +1,5 @@
 """Validate Deployments, ReplicaSets, Jobs and CronJobs."""
 
-from __future__ import annotations
-
 import zoneinfo
 from collections.abc import Mapping
 from typing import Any
@@ -210,6 +208,6 @@ def _time_zone(zone: str) -> Errors:
 def _known_zone(zone: str) -> bool:
     try:
         zoneinfo.ZoneInfo(zone)
-    except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+    except zoneinfo.ZoneInfoNotFoundError, ValueError, OSError:
         return False
     return True

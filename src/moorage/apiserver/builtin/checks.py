@@ -1,7 +1,5 @@
 """Dispatch validation of built-in objects by kind."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorage.apiserver.builtin import check_core, check_policies, check_workloads

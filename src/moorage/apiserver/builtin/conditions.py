@@ -1,7 +1,5 @@
 """Validate the CEL `matchConditions` of webhook configurations."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Apply the defaults of core/v1 kinds in place."""
 
-from __future__ import annotations
-
 import base64
 
 from moorage.apiserver.builtin.pods import default_pod, fill

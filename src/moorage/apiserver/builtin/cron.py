@@ -1,7 +1,5 @@
 """Check a CronJob's schedule syntax, with kube-apiserver's messages."""
 
-from __future__ import annotations
-
 _MONTHS = "jan feb mar apr may jun jul aug sep oct nov dec"
 _DAYS = "sun mon tue wed thu fri sat"
 _BOUNDS = ((0, 59, ""), (0, 23, ""), (1, 31, ""), (1, 12, _MONTHS), (0, 6, _DAYS))

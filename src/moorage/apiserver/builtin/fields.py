@@ -1,12 +1,10 @@
 """Field validators shared by the built-in kinds, with kube-apiserver's messages."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from moorage.core import names
 from moorage.core.meta import JsonObject
@@ -14,7 +12,7 @@ from moorage.core.quantity import parse_quantity
 from moorage.core.selectors import from_wire
 from moorage.schema import ErrorType, FieldError, duplicate, forbidden, invalid, not_found, required
 
-Errors: TypeAlias = Iterator[FieldError]
+type Errors = Iterator[FieldError]
 
 _PERCENT = re.compile(r"[0-9]+%")
 _PORT_NAME = re.compile(r"[-a-z0-9]*")
@@ -180,7 +178,7 @@ def selects(value: JsonObject | None, found: Mapping[str, str] | None) -> bool:
     """Whether a selector matches labels; an invalid selector matches nothing."""
     try:
         return from_wire(value).matches(found)
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         return False
 
 

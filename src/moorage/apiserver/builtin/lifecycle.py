@@ -1,7 +1,5 @@
 """Prepare built-in objects for storage: status, generation, generated labels and preserved fields."""
 
-from __future__ import annotations
-
 from moorage.apiserver.builtin.coregroup import addresses
 from moorage.apiserver.builtin.workloads import label_job
 from moorage.core.meta import JsonObject, ResourceType

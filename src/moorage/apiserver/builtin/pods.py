@@ -1,7 +1,5 @@
 """Apply the defaults of pods and pod templates in place."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Apply the defaults of NetworkPolicies, RBAC objects, webhook configurations and CRDs in place."""
 
-from __future__ import annotations
-
 from moorage.apiserver.builtin.pods import fill
 from moorage.core.meta import JsonObject
 

@@ -3,8 +3,6 @@
 Invalid values are left for validation to reject.
 """
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any
 

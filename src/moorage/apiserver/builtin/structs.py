@@ -1,7 +1,5 @@
 """Normalize built-in objects as a round trip through their Go structs would (`omitempty`)."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject

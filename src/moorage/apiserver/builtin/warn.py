@@ -1,7 +1,5 @@
 """The warnings that kube-apiserver 1.36 returns for writes of built-in kinds."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

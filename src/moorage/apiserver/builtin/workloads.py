@@ -1,7 +1,5 @@
 """Apply the defaults of Deployments, ReplicaSets, Jobs and CronJobs in place."""
 
-from __future__ import annotations
-
 from moorage.apiserver.builtin.pods import default_pod_spec, fill
 from moorage.apiserver.builtin.structs import nulls
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Recompute aggregated ClusterRoles whenever a ClusterRole changes."""
 
-from __future__ import annotations
-
 import asyncio
 
 import structlog

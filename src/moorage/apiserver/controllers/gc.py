@@ -3,8 +3,6 @@
 Owners are looked up by name and compared by UID. An object whose owner cannot be looked up is never deleted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from typing import Literal

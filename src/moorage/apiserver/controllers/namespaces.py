@@ -4,8 +4,6 @@ It creates the system namespaces, gives each namespace a default ServiceAccount 
 namespaces.
 """
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections import Counter

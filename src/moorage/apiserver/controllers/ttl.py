@@ -1,7 +1,5 @@
 """Delete Events an hour after their last write."""
 
-from __future__ import annotations
-
 import asyncio
 
 import structlog

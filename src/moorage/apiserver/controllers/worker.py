@@ -1,7 +1,5 @@
 """The work loop shared by the API server's internal controllers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 

@@ -1,7 +1,5 @@
 """POST pods/binding: assign a pod to a node."""
 
-from __future__ import annotations
-
 from moorage.apiserver.api import Api
 from moorage.apiserver.codec import decode, negotiate
 from moorage.apiserver.errors import conflict, invalid, not_found

@@ -1,7 +1,5 @@
 """POST to a collection: create an object."""
 
-from __future__ import annotations
-
 from moorage.apiserver import responses, strategy
 from moorage.apiserver.api import Api
 from moorage.apiserver.codec import decode, negotiate

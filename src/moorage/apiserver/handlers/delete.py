@@ -1,7 +1,5 @@
 """DELETE of one object: preconditions, propagation policy, finalizers, grace."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from moorage.apiserver import responses

@@ -1,7 +1,5 @@
 """DELETE of a collection: every selected object, one by one."""
 
-from __future__ import annotations
-
 from moorage.apiserver import responses
 from moorage.apiserver.api import Api
 from moorage.apiserver.errors import StatusError

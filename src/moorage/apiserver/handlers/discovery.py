@@ -1,7 +1,5 @@
 """API discovery, in both the legacy and the aggregated (`apidiscovery.k8s.io`) format."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """GET of one object."""
 
-from __future__ import annotations
-
 from moorage.apiserver import responses
 from moorage.apiserver.api import Api
 from moorage.apiserver.codec import negotiate

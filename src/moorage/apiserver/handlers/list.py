@@ -1,7 +1,5 @@
 """GET of a collection: paging, consistent continuation, resourceVersion rules."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 
 from moorage.apiserver import responses

@@ -3,8 +3,6 @@
 Lines are in the CRI format or plain text. Following ends once the container has stopped and its log is fully read.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import AsyncGenerator
@@ -170,7 +168,7 @@ class _Place:
     first: bytes
 
 
-async def _follow(api: Api, key: str, options: LogOptions, place: _Place) -> AsyncGenerator[bytes, None]:
+async def _follow(api: Api, key: str, options: LogOptions, place: _Place) -> AsyncGenerator[bytes]:
     if place.first:
         yield place.first
     rest = b""

@@ -1,7 +1,5 @@
 """Non-resource endpoints: version, health, metrics, OpenAPI and the index."""
 
-from __future__ import annotations
-
 import platform
 from bisect import bisect_left
 from collections import Counter

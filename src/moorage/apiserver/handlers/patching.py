@@ -1,7 +1,5 @@
 """PATCH: JSON patch, merge patch, strategic merge patch, server-side apply; of an object or of its status."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass

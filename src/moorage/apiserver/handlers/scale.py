@@ -1,7 +1,5 @@
 """The scale subresource: autoscaling/v1 Scale over Deployments, ReplicaSets and custom resources that declare it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.apiserver.api import Api

@@ -1,7 +1,5 @@
 """PUT of an object or of its status."""
 
-from __future__ import annotations
-
 from moorage.apiserver import metadata, responses, strategy
 from moorage.apiserver.api import Api
 from moorage.apiserver.codec import decode, negotiate

@@ -3,8 +3,6 @@
 Each watcher has a bounded queue. A slow one is disconnected with 410 and must relist, so it never blocks a writer.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Iterator
 from dataclasses import dataclass
@@ -109,7 +107,7 @@ class _Stream:
         self._columns_sent = False
         self._sent = 0
 
-    async def events(self, options: WatchOptions) -> AsyncGenerator[bytes, None]:
+    async def events(self, options: WatchOptions) -> AsyncGenerator[bytes]:
         """Yield events as JSON lines."""
         watch_cache = self._api.watch_cache
         with Watcher(watch_cache.collections[self._served.storage], self._chosen, self._request.user.name) as watcher:
@@ -126,7 +124,7 @@ class _Stream:
             finally:
                 self._api.watchers.discard(watcher)
 
-    async def _beginning(self, options: WatchOptions, reached: int) -> AsyncGenerator[bytes, None]:
+    async def _beginning(self, options: WatchOptions, reached: int) -> AsyncGenerator[bytes]:
         watch_cache = self._api.watch_cache
         if options.initial:
             for entry in list(watch_cache.collections[self._served.storage].select(self._chosen.namespace)):
@@ -139,7 +137,7 @@ class _Stream:
             if piece := self._event(change):
                 yield piece
 
-    async def _live(self, watcher: Watcher, options: WatchOptions) -> AsyncGenerator[bytes, None]:
+    async def _live(self, watcher: Watcher, options: WatchOptions) -> AsyncGenerator[bytes]:
         clock = asyncio.get_running_loop().time
         ends = clock() + options.seconds
         due = clock() + _BOOKMARK_EVERY

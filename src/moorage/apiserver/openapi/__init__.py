@@ -1,7 +1,5 @@
 """OpenAPI v2 and v3 documents for `kubectl explain`, client-side validation and editors."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Build the schema components of an OpenAPI document."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Build a kind's OpenAPI v3 paths, with the parameters that clients use to detect features."""
 
-from __future__ import annotations
-
 from moorage.apiserver.openapi.components import component_name, gvk, list_name, reference
 from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """RBAC decisions, escalation prevention and the default roles, without I/O."""
 
-from __future__ import annotations
-
 from moorage.apiserver.rbac.authorizer import Authorizer, Decision, RoleNotFound, aggregate
 from moorage.apiserver.rbac.bootstrap import cluster_role_bindings, cluster_roles
 from moorage.apiserver.rbac.rules import Attributes

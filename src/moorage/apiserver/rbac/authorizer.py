@@ -1,7 +1,5 @@
 """Evaluate RBAC roles and bindings, and prevent privilege escalation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 

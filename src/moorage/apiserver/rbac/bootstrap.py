@@ -1,7 +1,5 @@
 """The default ClusterRoles and bindings of kube-apiserver 1.36, without `extensions` and `resource.k8s.io`."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject
 
 RBAC = "rbac.authorization.k8s.io"

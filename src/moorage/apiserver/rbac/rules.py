@@ -1,7 +1,5 @@
 """Match RBAC PolicyRules against requests, and against each other for escalation checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Reserve disk space in a file that is released when the disk fills, so that deletion and compaction still work."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 One writer thread uses group commit with WAL and synchronous=FULL, so acknowledged records survive a power failure.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

@@ -3,8 +3,6 @@
 Watchers and listeners see changes in revision order, and only after they are durable.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from bisect import bisect_left, insort

@@ -1,7 +1,5 @@
 """Build the meta.k8s.io/v1 Tables that `kubectl get` prints."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from datetime import datetime

@@ -1,17 +1,15 @@
 """Table cells of built-in kinds, in the column order of `data/tables.json`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import datetime
-from typing import Any, TypeAlias
+from typing import Any
 
 from moorage.apiserver.table.podcells import readiness_gates, summarize
 from moorage.core.durations import format_age
 from moorage.core.meta import JsonObject
 from moorage.core.selectors import text_of
 
-Cells: TypeAlias = list[Any]
+type Cells = list[Any]
 _NONE = "<none>"
 _UNKNOWN = "<unknown>"
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX", "ReadWriteOncePod": "RWOP"}
@@ -21,7 +19,7 @@ def parse_time(text: str) -> datetime | None:
     """The time of an RFC 3339 text, or None."""
     try:
         found = datetime.fromisoformat(text)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     return found if found.tzinfo is not None else None
 

@@ -3,14 +3,12 @@
 Example: `.status.conditions[?(@.type=="Ready")].status`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
-Step: TypeAlias = Callable[[Any], Iterable[Any]]
+type Step = Callable[[Any], Iterable[Any]]
 
 _TOKEN = re.compile(
     r"""\.(?P<name>(?:\\.|[^.\[\]\\])+) | \[(?P<index>-?\d+)\] | \[(?P<all>\*)\]

@@ -1,7 +1,5 @@
 """Compute the READY, STATUS and RESTARTS columns of `kubectl get pods`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

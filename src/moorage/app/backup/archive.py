@@ -1,7 +1,5 @@
 """The backup format: a tar.gz that starts with a header and ends with a checksum of everything before it."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

@@ -5,8 +5,6 @@ consistently, so a volume with other files is refused. The store is copied first
 repeat work that a volume already shows, but would not redo work that only the store records.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 import stat

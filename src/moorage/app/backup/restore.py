@@ -1,7 +1,5 @@
 """Restore a backup into an empty data directory. After a crash at any point, the restore can be repeated."""
 
-from __future__ import annotations
-
 import os
 import stat
 import tarfile

@@ -3,8 +3,6 @@
 The restore leaves a marker. The first start replaces it with an annotation on each resource that reaches outside.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import aclosing, suppress

@@ -4,8 +4,6 @@ A restore first creates a hidden folder, and moves the store into place last. Su
 means that data is missing. Beside a store it means nothing: an older release may have started a machine there.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Final
 

@@ -1,11 +1,9 @@
 """Connect commands to a cluster, and resolve the kind and condition names that users type."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from moorage.app.connection.kind_names import KIND_NAMES
 from moorage.app.machine import DEFAULT_DATA
@@ -18,7 +16,6 @@ if TYPE_CHECKING:
     from moorage.runtime.manifests.files import Manifest
     from moorage.schema import Kind
 
-T = TypeVar("T")
 
 FIELD_MANAGER: Final = "kubectl"
 """Shared with `kubectl apply --server-side`, so that either tool removes the fields that a manifest no longer has."""
@@ -44,7 +41,7 @@ class Target:
     everywhere: bool = False
 
 
-def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> T:
+def with_client[T](target: Target, work: Callable[[Client, str], Awaitable[T]]) -> T:
     """Run `work(client, namespace)` against the server that kubectl would use, or else the default machine."""
     import asyncio
 

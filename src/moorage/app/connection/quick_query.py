@@ -1,23 +1,19 @@
 """Query a server for something optional, such as completions, without ever blocking or failing."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal
 from collections.abc import Awaitable, Callable
 from importlib import import_module
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 from moorage.app.connection.cluster import Target, with_client
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
-T = TypeVar("T")
 
-
-def quick_query(target: Target, work: Callable[[Client, str], Awaitable[T]], seconds: float) -> T | None:
+def quick_query[T](target: Target, work: Callable[[Client, str], Awaitable[T]], seconds: float) -> T | None:
     """Return the JSON-compatible result of `work`, or None if it fails or is late.
 
     It runs in a child process, because a DNS lookup or a blocked read of a kubeconfig cannot be cancelled.

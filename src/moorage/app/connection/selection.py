@@ -1,7 +1,5 @@
 """Find the objects that a command names, by kind and name or through manifests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple

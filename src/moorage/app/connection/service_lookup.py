@@ -1,9 +1,5 @@
 """Find the Keystone or Cinder that a command applies to."""
 
-from __future__ import annotations
-
-from typing import TypeVar
-
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import Cinder
 from moorage.core.errors import InputError, RefusedError
@@ -14,8 +10,6 @@ from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden
 from moorage.schema.kind import Kind
 
-S = TypeVar("S", Keystone, Cinder)
-
 
 async def find_keystone(client: Client, namespace: str, name: str | None, *, search: bool = False) -> Keystone:
     return await _find(client, KEYSTONE, namespace, name, search=search)
@@ -25,7 +19,9 @@ async def find_cinder(client: Client, namespace: str, name: str | None) -> Cinde
     return await _find(client, CINDER, namespace, name, search=False)
 
 
-async def _find(client: Client, kind: Kind[S], namespace: str, name: str | None, *, search: bool) -> S:
+async def _find[S: (Keystone, Cinder)](
+    client: Client, kind: Kind[S], namespace: str, name: str | None, *, search: bool
+) -> S:
     """Return the named service, or the namespace's only one.
 
     Args:

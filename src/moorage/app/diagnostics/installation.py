@@ -1,7 +1,5 @@
 """Check an installation on a cluster or one machine, without changing it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

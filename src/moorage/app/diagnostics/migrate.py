@@ -1,7 +1,5 @@
 """Predict what replacing another operator's CRDs with Moorage's would do to a cluster's objects. Only reads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """Find the namespaces in which one pruned manifest would destroy keys or databases."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Find the version of the operator that runs on a cluster or one machine."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.app.resources.status import idle_since

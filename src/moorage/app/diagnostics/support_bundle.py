@@ -1,7 +1,5 @@
 """Collect redacted diagnostics from a cluster and write them to an archive."""
 
-from __future__ import annotations
-
 import io
 import json
 import platform

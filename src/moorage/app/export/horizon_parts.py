@@ -4,8 +4,6 @@ Horizon runs the file after its own settings and in their namespace, so the file
 offers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The Cinder part of the layout for kolla-ansible."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 from typing import Final

@@ -1,7 +1,5 @@
 """Build files for kolla-ansible's custom configuration folder, each of which Ansible renders as a Jinja template."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

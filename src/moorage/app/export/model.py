@@ -1,10 +1,8 @@
 """The input and output of a layout."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.cinder.export import VolumeBackend
 from moorage.keystone.export import Identity, Logins
@@ -64,6 +62,6 @@ class Conflict:
     message: str
 
 
-Output: TypeAlias = Iterator[File | Step | Skipped | Conflict | Note]
+type Output = Iterator[File | Step | Skipped | Conflict | Note]
 """A `Skipped` is something that the layout cannot express. It stops the export."""
-Layout: TypeAlias = Callable[[Cloud], Output]
+type Layout = Callable[[Cloud], Output]

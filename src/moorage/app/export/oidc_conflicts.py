@@ -1,7 +1,5 @@
 """Compare the deployment's mod_auth_openidc settings with the exported ones. Messages never show a secret."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import PurePath
 

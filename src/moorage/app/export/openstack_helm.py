@@ -4,8 +4,6 @@ Helm merges maps but replaces lists, and deletes the objects that a replaced `ex
 only maps. The Secrets are a manifest of their own, and the cloud's owner appends the mounts to their own lists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The kinds of conflict between an export and a deployment's current configuration."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

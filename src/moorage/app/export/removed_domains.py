@@ -1,7 +1,5 @@
 """Say how to take a domain off the Keystone hosts. No deployment tool deletes settings that it once installed."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

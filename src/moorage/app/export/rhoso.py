@@ -1,7 +1,5 @@
 """The layout for Red Hat OpenStack Services on OpenShift: Secrets, and the fields of the OpenStackControlPlane."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The Cinder files and steps that several layouts share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Run a management command once, in a Job derived from a service's Deployment."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Assign a dead host's volumes to a backend, in a Job that sees the database and the storage as its monitor does."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 

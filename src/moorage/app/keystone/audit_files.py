@@ -1,7 +1,5 @@
 """Take the audit's inputs from the files of `--current`."""
 
-from __future__ import annotations
-
 from moorage.app.export.current import kolla
 from moorage.app.export.current.deployment import Deployment, Source
 from moorage.app.export.current.files import add_ini

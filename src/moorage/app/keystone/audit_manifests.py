@@ -1,7 +1,5 @@
 """Build the files of `keystone audit --out`. A backend that admission refuses is left out, with the reason."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

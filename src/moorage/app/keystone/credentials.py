@@ -1,7 +1,5 @@
 """Build a clouds.yaml or an openrc for a cloud, and read the login of a Keystone's administrator."""
 
-from __future__ import annotations
-
 import base64
 import shlex
 from dataclasses import dataclass, field
@@ -129,7 +127,7 @@ async def _cinders(client: Client, namespace: str) -> list[Cinder]:
     for where in ("", namespace):
         try:
             listing = await client.list(CINDER, where)
-        except (Forbidden, NotFound):
+        except Forbidden, NotFound:
             continue
         return sorted(listing.items, key=lambda item: item.metadata.namespace != namespace)
     return []

@@ -1,7 +1,5 @@
 """Save credentials in a private file of their own, without replacing or hiding the user's other credentials."""
 
-from __future__ import annotations
-
 import os
 from hashlib import sha256
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Import Keystone domain files and mappings, and validate the resulting backends."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

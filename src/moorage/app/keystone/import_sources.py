@@ -1,7 +1,5 @@
 """Find the domain files and mappings in the files, folders and Secrets that `keystone import` is given."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

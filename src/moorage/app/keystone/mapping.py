@@ -1,7 +1,5 @@
 """Load mapping rules from a backend manifest or from Keystone's mapping JSON."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, NamedTuple
 

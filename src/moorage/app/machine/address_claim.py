@@ -1,7 +1,5 @@
 """Claim a machine's block of Service addresses, or name the machine that has it."""
 
-from __future__ import annotations
-
 import contextlib
 from pathlib import Path
 

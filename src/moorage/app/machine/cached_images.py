@@ -1,7 +1,5 @@
 """Report the age of the cached images, and refresh them."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """Start one-machine mode in the background."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

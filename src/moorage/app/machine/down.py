@@ -1,7 +1,5 @@
 """Stop one-machine mode from another process."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import select

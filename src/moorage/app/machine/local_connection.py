@@ -1,7 +1,5 @@
 """The connection that the controllers and the node of `moorage up` use to reach the embedded API server."""
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Find the machine that a command applies to."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from pathlib import Path

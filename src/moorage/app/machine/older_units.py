@@ -5,8 +5,6 @@ from a unit of 0.4 turns it off. Such a unit therefore inherits the options that
 them itself. Both releases also let it inherit the ports that are published by hand later.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from pathlib import Path
 from typing import Final

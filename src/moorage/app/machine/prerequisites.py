@@ -1,7 +1,5 @@
 """Check what one-machine mode and the demos need from this machine, without changing anything."""
 
-from __future__ import annotations
-
 import asyncio
 import getpass
 import os
@@ -224,7 +222,7 @@ def _subordinate_ids() -> Prerequisite:
         user = getpass.getuser()
         tables = [Path(f"/etc/sub{kind}id").read_text().splitlines() for kind in "ug"]
         found = all(any(line.startswith((f"{user}:", f"{os.geteuid()}:")) for line in table) for table in tables)
-    except (OSError, KeyError):
+    except OSError, KeyError:
         found = False
     detail = (
         "subordinate IDs are assigned" if found else "building images needs root, or subordinate user and group IDs"

@@ -1,7 +1,5 @@
 """Wait for statuses after a restart. They describe the previous run at first, and then the outage for some seconds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 from contextlib import aclosing, suppress

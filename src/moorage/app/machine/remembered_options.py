@@ -4,21 +4,19 @@ Most options are reused only on the host and in the directory that wrote them, a
 that was safe to listen on there may be public elsewhere, and a private network or a folder may be a different one.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import socket
 from collections.abc import Collection, Iterable
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from moorage.core.errors import StorageError
 from moorage.core.meta import JsonObject, annotations_of, key_of
 from moorage.core.published import PUBLISHED
 from moorage.files import SMALL_FILE, FileTooLarge, read_failure, read_limited, write_if_changed
 
-OptionValues: TypeAlias = dict[str, list[str]]
+type OptionValues = dict[str, list[str]]
 """The values of each option as on the command line, by its name without the leading dashes."""
 
 RECORD: Final = "options.json"
@@ -85,13 +83,13 @@ def _read(path: Path) -> tuple[str, OptionValues]:
     try:
         options = json.loads(read_limited(path, SMALL_FILE))
         machine = options.pop("machine")
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return "", {}
     except FileTooLarge as error:
         raise StorageError(str(path), read_failure(error), fix) from None
     except OSError as error:
         raise StorageError(str(path), f"cannot be read: {error.strerror}", "Run as the directory's owner") from None
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         raise StorageError(str(path), "is damaged", fix) from None
 
     for name, values in options.items():

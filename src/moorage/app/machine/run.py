@@ -1,7 +1,5 @@
 """Start and stop one-machine mode: the API server, the controllers and the node."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

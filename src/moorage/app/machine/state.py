@@ -4,8 +4,6 @@ Each state is a POSIX lock on one byte of the directory's lock file. The kernel 
 when that process exits, so unlike a PID file it cannot become stale or be copied.
 """
 
-from __future__ import annotations
-
 import contextlib
 import enum
 import fcntl
@@ -83,7 +81,7 @@ def holder_of(lock: Path, state: State) -> int | None:
     try:
         with lock.open("rb") as file:
             found = fcntl.fcntl(file, fcntl.F_GETLK, _FLOCK.pack(fcntl.F_WRLCK, os.SEEK_SET, state, 1, 0))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     kind, *_, pid = _FLOCK.unpack(found)
     return None if kind == fcntl.F_UNLCK else int(pid)

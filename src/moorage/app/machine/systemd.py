@@ -1,7 +1,5 @@
 """Generate the systemd unit of one-machine mode, and report readiness to systemd."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """List a user's grants, and the stacks and workloads that depend on the user."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Plan the offboarding of a user, apply it and check the result. No state is kept, so a rerun continues any run."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from contextlib import suppress
@@ -149,7 +147,7 @@ class Offboarding:
         """
         try:
             self._api.call("PATCH", f"/users/{quoted(account.id)}", body={"user": disabling_patch(account)})
-        except (Forbidden, NotFound):
+        except Forbidden, NotFound:
             if account.source not in (Source.DIRECTORY, Source.MISSING):
                 raise
         return read_account(self._api, account.id)

@@ -1,7 +1,5 @@
 """Apply the API server's rules for Secrets, ConfigMaps and metadata to manifests. Errors never show a data value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Find the delegation service's configuration files among the paths of `lint --upgrade`, and list their lines."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What to do about a list that has more entries than its resource allows. `lint` and the manual both show this."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

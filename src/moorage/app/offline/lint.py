@@ -1,7 +1,5 @@
 """Validate manifests of all systems offline."""
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Literal

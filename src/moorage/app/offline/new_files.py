@@ -1,7 +1,5 @@
 """Write generated manifests without replacing any file or definition."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path

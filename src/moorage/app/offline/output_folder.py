@@ -1,7 +1,5 @@
 """Write rendered files to a folder, and delete those that an earlier run wrote and this one does not."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping
@@ -50,7 +48,7 @@ def replace_files(
 def recorded_digests(record: Path) -> Mapping[str, object]:
     try:
         found = json.loads(record.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return found if isinstance(found, dict) else {}
 

@@ -1,7 +1,5 @@
 """Render configuration files with secrets masked for `diff`, and load `--document` files for `render`."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Render manifests of all systems offline and write the result to a directory."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Keep fetched discovery documents beside the manifests, so that an export needs no network."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final

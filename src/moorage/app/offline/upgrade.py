@@ -1,7 +1,5 @@
 """Find the lines to write in manifests before Moorage is upgraded. The changelog lists each default."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Parse the path of a group's role assignment into an entry of Keystone's list, and name such an entry."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final

@@ -1,7 +1,5 @@
 """Add the deployment's own files, which `--current` names, to the resources of a plan."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.app.export.current.deployment import Deployment

@@ -1,7 +1,5 @@
 """Give the controllers a cluster that exists only in their own caches."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Self, cast

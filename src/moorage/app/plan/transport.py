@@ -1,7 +1,5 @@
 """Carry the controllers' requests to Keystone for a command, which has already logged in."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from abc import ABC, abstractmethod

@@ -1,7 +1,5 @@
 """Validate manifests, then write them with server-side apply."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 from operator import attrgetter
 from typing import Any, Final, NamedTuple

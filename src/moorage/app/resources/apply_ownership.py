@@ -1,7 +1,5 @@
 """Prepare an object's field ownership, so that server-side apply removes what a manifest no longer has."""
 
-from __future__ import annotations
-
 import json
 from functools import reduce
 from typing import Any, Final
@@ -95,7 +93,7 @@ def _last_applied(live: JsonObject) -> Any:
 
 def _drops_fields(old: Any, new: Any) -> bool:
     if isinstance(old, list) and isinstance(new, list):
-        return len(old) > len(new) or any(map(_drops_fields, old, new))
+        return len(old) > len(new) or any(map(_drops_fields, old, new, strict=False))
     if isinstance(old, dict) and isinstance(new, dict):
         return any(_drops_fields(value, new[name]) if name in new else value != {} for name, value in old.items())
     return False

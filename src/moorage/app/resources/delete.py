@@ -1,7 +1,5 @@
 """Delete objects in dependency order, and wait for their finalizers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import aclosing

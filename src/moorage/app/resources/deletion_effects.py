@@ -1,7 +1,5 @@
 """Work out what deleting an object destroys and what it leaves behind."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import Final
@@ -125,7 +123,7 @@ async def _keystone_data(client: Client, keystone: JsonObject) -> dict[tuple[Res
     for kind, suffix in () if value_at(keystone, "spec", "targetClusterRef") else RETAINED:
         try:
             found[kind, key.name + suffix] = await client.get(kind, Key(key.namespace, key.name + suffix))
-        except (NotFound, Forbidden):  # deleting a Keystone needs no right to read its Secrets
+        except NotFound, Forbidden:  # deleting a Keystone needs no right to read its Secrets
             continue
     return found
 

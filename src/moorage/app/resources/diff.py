@@ -1,7 +1,5 @@
 """Compare manifests and their rendered files with the cluster, without revealing secrets."""
 
-from __future__ import annotations
-
 import difflib
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Describe a field from its kind's schema."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Read stored objects for display, without their secret values."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Sequence
 from datetime import datetime

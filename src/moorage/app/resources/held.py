@@ -1,7 +1,5 @@
 """Find the held change of a resource that a command can force."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Find the containers behind a resource, and read their logs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -116,7 +114,7 @@ class LogReader:
     async def _remaining_sources(self) -> list[Source]:
         try:
             return await self._sources()
-        except (RefusedError, InputError):  # deleted, or between two generations of pods
+        except RefusedError, InputError:  # deleted, or between two generations of pods
             return []
 
     async def _copy(self, source: Source, tail: int | None, *, follow: bool) -> bool:

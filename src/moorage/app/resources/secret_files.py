@@ -1,7 +1,5 @@
 """Create and update Secrets from files."""
 
-from __future__ import annotations
-
 import base64
 import re
 import sys

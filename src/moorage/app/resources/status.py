@@ -1,7 +1,5 @@
 """Summarize each resource's readiness and health, with their causes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
@@ -276,6 +274,6 @@ async def idle_since(client: Client) -> str:
 
     try:
         renewed = (await client.get(LEASES, Key("moorage-system", "moorage")))["spec"]["renewTime"]
-    except (TransportError, KeyError):  # one-machine mode has no Lease, and most users may not read it
+    except TransportError, KeyError:  # one-machine mode has no Lease, and most users may not read it
         return ""
     return str(renewed) if datetime.now(UTC) - datetime.fromisoformat(renewed) > _LEASE_TIMEOUT else ""

@@ -1,7 +1,5 @@
 """Read a resource with everything that it owns and its recent events."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -50,7 +48,7 @@ async def read_tree(client: Client, resource: Any, key: Key) -> JsonObject:
 async def _listed(client: Client, resource: Any, namespace: str) -> list[JsonObject]:
     try:
         return list((await client.list(resource, namespace)).items)
-    except (NotFound, Forbidden):
+    except NotFound, Forbidden:
         return []
 
 

@@ -1,7 +1,5 @@
 """Ask controllers for a reconcile, a pause, a rotation or a forced rollout, through the annotations that they watch."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import aclosing

@@ -1,7 +1,5 @@
 """Find the resource that a workload, pod or volume belongs to, also if it has no owner reference."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, key_of, text_at

@@ -1,7 +1,5 @@
 """Fill in the starter manifests of `moorage init`."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from importlib.resources import files

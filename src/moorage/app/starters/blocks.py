@@ -1,7 +1,5 @@
 """The parts that every generated identity backend has. Values go through `scalar`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """A generated backend, and its check against the rules of admission."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Write text as a YAML value."""
 
-from __future__ import annotations
-
 import re
 import sys
 from typing import Final

@@ -1,7 +1,5 @@
 """Decide whether an approved plan showed a write."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Send the controllers' requests with the credentials, CAs and proxy of clouds.yaml."""
 
-from __future__ import annotations
-
 from keystoneauth1 import exceptions
 from openstack.config.cloud_region import CloudRegion
 

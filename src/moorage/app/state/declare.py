@@ -1,7 +1,5 @@
 """Combine manifests with a state, as an API server would combine them with its stored objects."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Collection, Sequence

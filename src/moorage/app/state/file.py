@@ -3,8 +3,6 @@
 It is one JSON document. A run appends its steps as further lines, and merges them into the document when it ends.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os
@@ -99,7 +97,7 @@ def read_state(path: Path) -> State | None:
         text = content.decode(json.detect_encoding(content)).lstrip()
         document, end = json.JSONDecoder().raw_decode(text)
         return _parse(path, document, _appended(text[end:]))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise InputError(str(path), "is damaged, or is not a state file", _RESTORE) from None
 
 

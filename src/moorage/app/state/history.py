@@ -3,8 +3,6 @@
 The record is in the same database, so its revision shows how far the cloud went back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -5,8 +5,6 @@ cloud. A new revision goes into the file before the record, and the file names b
 After that, a save appends only the backends that changed, so its cost does not depend on the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Refuse to prune a backend whose manifest may be among the input that was not understood."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Set an annotation of a backend in a state file, for the next apply."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Send the writes of an approved plan, and stop before any other."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Find the resources whose status shows the result of an apply."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import product
@@ -72,7 +70,7 @@ async def _users_of(client: Client, inputs: set[Key]) -> list[Named]:
         for kind in KINDS:
             try:
                 listing = await client.list(kind.resource, namespace)
-            except (Forbidden, NotFound):
+            except Forbidden, NotFound:
                 continue
 
             for obj in listing.items:

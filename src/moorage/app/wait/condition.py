@@ -1,7 +1,5 @@
 """Check an awaited condition, and describe it in one line."""
 
-from __future__ import annotations
-
 from moorage.app.resources.status import WAITING_FOR_KEYSTONE, explanation, state_of, unmet_probes
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, status_of

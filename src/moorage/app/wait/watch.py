@@ -1,12 +1,10 @@
 """Watch resources for `moorage wait` and `moorage status --watch`."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from moorage.core.backoff import Backoff
 
@@ -15,7 +13,6 @@ if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 
-T = TypeVar("T")
 OnLost = Callable[[Exception], None]
 """Called for each failed attempt while the server is away."""
 _RECONNECT = Backoff(base=0.2, cap=3.0, jitter=0.5)
@@ -25,7 +22,7 @@ def _ignore(_error: Exception) -> None:
     pass
 
 
-async def changes(client: Client, namespace: str, on_lost: OnLost = _ignore) -> AsyncGenerator[None, None]:
+async def changes(client: Client, namespace: str, on_lost: OnLost = _ignore) -> AsyncGenerator[None]:
     """Yield whenever a Moorage resource changes, and after reconnecting. An empty namespace means all.
 
     Raises TransportError if the server is unreachable at the start.
@@ -39,7 +36,7 @@ async def changes(client: Client, namespace: str, on_lost: OnLost = _ignore) -> 
         try:
             async for _ in objects(client, resource, namespace, on_lost=on_lost):
                 changed.set()
-        except (Forbidden, NotFound):
+        except Forbidden, NotFound:
             return  # keep watching the other kinds
         finally:
             changed.set()
@@ -90,7 +87,7 @@ async def objects(
         listing = await retrying(read, on_lost)
 
 
-async def retrying(read: Callable[[], Awaitable[T]], on_lost: OnLost) -> T:
+async def retrying[T](read: Callable[[], Awaitable[T]], on_lost: OnLost) -> T:
     """Repeat a read that has worked before. A starting server may refuse it until it has loaded its roles and CRDs."""
     from moorage.kube.errors import ApiError, ConnectionFailed
 
@@ -106,7 +103,7 @@ async def retrying(read: Callable[[], Awaitable[T]], on_lost: OnLost) -> T:
 
 async def until(
     client: Client, resource: ResourceType, key: Key, on_lost: OnLost = _ignore
-) -> AsyncGenerator[JsonObject | None, None]:
+) -> AsyncGenerator[JsonObject | None]:
     """Yield each state of one object, or None while it does not exist."""
     async for obj, exists in objects(client, resource, key.namespace, f"metadata.name={key.name}", on_lost):
         yield obj if exists else None

@@ -1,7 +1,5 @@
 """Read from Cinder's API, with the credentials of clouds.yaml or the OS_* variables. It sends only GET requests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Compare the backups with their target. Only a backup service that Moorage runs reports on that."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """The backups in Cinder's database, and what the backup service found on its target."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

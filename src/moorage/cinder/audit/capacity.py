@@ -1,7 +1,5 @@
 """Compute the room in a pool, as the scheduler's CapacityFilter does. All sizes are in GiB."""
 
-from __future__ import annotations
-
 import math
 from typing import Any, Final, NamedTuple
 
@@ -91,6 +89,6 @@ def has_unknown_reserve(pool: Pool) -> bool:
 def _number(value: Any) -> float | None:
     try:
         number = float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     return number if math.isfinite(number) else None

@@ -1,7 +1,5 @@
 """Judge a snapshot. A rule reports something as missing only if the snapshot proves it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Fill a snapshot from Cinder's API. A part that cannot be read becomes a gap."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -46,7 +44,7 @@ class Collector:
                 fix = "Check that cinder-api is running, or choose another interface in clouds.yaml"
                 raise TransportError(f"Cinder at {self.api.url}", error.why, fix) from None
             self.snapshot.gaps.append(Gap("forbidden" if error.status == 403 else "failed", part, error.why))
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except KeyError, TypeError, ValueError, AttributeError:
             self.snapshot.gaps.append(Gap("failed", part, "the response is not from the Block Storage API"))
 
     def read_services(self) -> None:

@@ -1,7 +1,5 @@
 """Explain why a volume failed or is stuck, or why a new one cannot be placed, with the rules of the audit."""
 
-from __future__ import annotations
-
 import operator
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The result of `moorage cinder explain-volume`, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple

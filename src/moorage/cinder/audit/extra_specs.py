@@ -3,8 +3,6 @@
 Cinder cannot be asked: it refuses to filter its pools by type, and would not name the spec that fails.
 """
 
-from __future__ import annotations
-
 import json
 import operator
 from collections.abc import Callable, Mapping
@@ -73,7 +71,7 @@ def matches(value: Any, requirement: str | None) -> bool:
         if name in _NUMERIC:
             return bool(_NUMERIC[name](float(value), float(operands[0])))
         return operands[0] in value if name == "<in>" else bool(_TEXTUAL[name](value, operands[0]))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Join a volume with its image, its other copies and the temporary records of its moves."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 from typing import Final, NamedTuple

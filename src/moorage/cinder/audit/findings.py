@@ -1,7 +1,5 @@
 """The kinds of finding, most severe first, and of repair. Their IDs are stable, because scripts filter on them."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Judge the differences between the volumes in Cinder's database and the images on the storage."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

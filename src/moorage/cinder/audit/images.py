@@ -1,19 +1,15 @@
 """The images on the storage, and the records that use them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from .volume import Volume
 
 DELETED_SUFFIX: Final = ".deleted"
 GIB: Final = 2**30
-
-T = TypeVar("T")
 
 
 class Store(NamedTuple):
@@ -133,7 +129,7 @@ class Storage:
         return {volume.source_id for volume in self.volumes.values()}
 
 
-def _index(items: Iterable[T], key_of: Callable[[T], str]) -> dict[str, list[T]]:
+def _index[T](items: Iterable[T], key_of: Callable[[T], str]) -> dict[str, list[T]]:
     index = defaultdict(list)
     for item in items:
         if key := key_of(item):

@@ -1,7 +1,5 @@
 """Decide, pool by pool, whether Cinder's default scheduler filters would place a volume."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple

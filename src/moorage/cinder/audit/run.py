@@ -1,7 +1,5 @@
 """Run an audit, and say which of its checks had everything that they need."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

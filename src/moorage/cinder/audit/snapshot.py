@@ -4,8 +4,6 @@ A backend is named `HOST@SECTION`, and a pool `HOST@SECTION#POOL`. In an active-
 cluster replaces that of the host.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -4,8 +4,6 @@ Ceph's driver has such a list, and Moorage adds one to the NFS driver. Other dri
 in their own ways, so a difference there would prove nothing.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

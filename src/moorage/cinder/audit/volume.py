@@ -1,7 +1,5 @@
 """The record of a volume in Cinder's database."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final, NamedTuple
 

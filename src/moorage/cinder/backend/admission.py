@@ -1,7 +1,5 @@
 """Default and validate a CinderBackend, without connecting to its storage."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """The CinderBackend controller and its watches. Each backend is reconciled on its own, so none can delay another."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """Resolve a backend's cephx key, and derive the CredentialsReady condition that gates its projection."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder import ceph
@@ -55,6 +53,6 @@ async def _external_secret(ctx: ReconcileContext, key: Key) -> JsonObject | None
     for resource in _EXTERNAL_SECRETS:
         try:
             return await ctx.client.get(resource, key)
-        except (NotFound, Forbidden):
+        except NotFound, Forbidden:
             continue
     return None

@@ -1,7 +1,5 @@
 """Choose the next step for a CinderBackend that is attached."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.types.service import Cinder

@@ -4,8 +4,6 @@ The order is fixed, because a running cinder-volume registers itself again withi
 Nothing is stopped until the backend is empty, or its deletion is forced.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 from typing import Final

@@ -1,7 +1,5 @@
 """Find the edits that point a backend at other storage. Its volumes do not move with it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Find the faults of one backend's service, pool and volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Final

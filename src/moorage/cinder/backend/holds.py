@@ -1,7 +1,5 @@
 """Keep a volume service on its running settings until the new ones have passed their test, and its moves have ended."""
 
-from __future__ import annotations
-
 from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.workload import names, storage_check

@@ -1,7 +1,5 @@
 """Build a backend's projection Secret, volume Deployment and removal Job. The Cinder owns all of them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

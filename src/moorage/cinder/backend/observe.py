@@ -1,7 +1,5 @@
 """Read the state of a CinderBackend. The cost does not depend on how many backends its Cinder has."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Find backends of one Cinder that share storage or credentials. Terminating backends are ignored."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Final

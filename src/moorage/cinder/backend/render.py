@@ -1,7 +1,5 @@
 """Render the files of one backend."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final

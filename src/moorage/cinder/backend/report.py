@@ -3,8 +3,6 @@
 Ready means that the backend is configured. ServiceUp tells whether it works, and counts towards the Cinder's Ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

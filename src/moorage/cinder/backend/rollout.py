@@ -1,7 +1,5 @@
 """Choose the Deployment that a backend should run, and whether its restart may wait for moves."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from moorage.cinder.types.service import DEFAULT_MOVE_WAIT_SECONDS

@@ -1,7 +1,5 @@
 """Find out whether restarting a volume service would interrupt a move."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 
@@ -63,5 +61,5 @@ async def _request_moves(ctx: ReconcileContext, pod: JsonObject) -> Moves | None
     try:
         response = await ctx.workloads.get_pod(pod, MONITOR_PORT, "/moves", _TIMEOUT)
         return Moves.model_validate_json(response.body)
-    except (TimeoutError, HttpError, OSError, ValidationError):
+    except TimeoutError, HttpError, OSError, ValidationError:
         return None

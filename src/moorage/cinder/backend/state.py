@@ -1,11 +1,9 @@
 """The observed state of a CinderBackend during one reconcile, and the plans that change it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import GROUP, Cinder
@@ -50,7 +48,7 @@ class ForgetRemoval:
     """Remove that annotation."""
 
 
-Action: TypeAlias = Ensure | Project | Create | Remove | RecordRemoval | ForgetRemoval
+type Action = Ensure | Project | Create | Remove | RecordRemoval | ForgetRemoval
 
 
 @dataclass(frozen=True, slots=True)

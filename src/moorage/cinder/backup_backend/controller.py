@@ -1,7 +1,5 @@
 """The CinderBackupBackend controller. It only reports, so deleting a backup backend needs no finalizer."""
 
-from __future__ import annotations
-
 from typing import Final, NoReturn
 
 from moorage.cinder import indices

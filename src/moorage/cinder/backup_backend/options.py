@@ -1,7 +1,5 @@
 """The options that `extraOptions` may not set. Admission refuses them, and rendering drops them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 DENIED: Final = {

@@ -1,7 +1,5 @@
 """Derive a CinderBackupBackend's conditions from the status of its Cinder."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

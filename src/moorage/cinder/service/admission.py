@@ -1,7 +1,5 @@
 """Default and validate a Cinder beyond what its schema and CEL rules can express."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Check a database that is new to this Cinder before its schema is migrated (ADR 0025)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Send an authenticated request to a Cinder's API. Its health endpoint needs neither Keystone nor the database."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -186,7 +184,7 @@ class _Request:
                 f' "{login.project}"; check spec.serviceUser and the password in its secretRef'
             )
             return self._result(Result.FAILED, LOGIN_REFUSED, message)
-        except (IdentityError, ValueError):  # a target cluster's proxy refuses an HTTPS Service with ValueError
+        except IdentityError, ValueError:  # a target cluster's proxy refuses an HTTPS Service with ValueError
             return await self._without_token()
 
         self.reached_keystone = True
@@ -253,7 +251,7 @@ class _Request:
         api = self.ctx.workloads.server(self.cinder.internal_endpoint)
         try:
             return (await api.send(Call("GET", _PATH, [("X-Auth-Token", token)]), TIMEOUT)).status
-        except (TimeoutError, HttpError, OSError):
+        except TimeoutError, HttpError, OSError:
             return None
 
     def _result(self, result: Result, reason: str, message: str, target: str = "") -> Check:

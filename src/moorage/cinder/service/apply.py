@@ -1,7 +1,5 @@
 """Apply a Cinder's plan and record the results in the state."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -3,8 +3,6 @@
 The stored objects are read without parsing them, so that hundreds stay cheap and a malformed one affects no other.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 

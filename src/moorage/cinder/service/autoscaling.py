@@ -1,7 +1,5 @@
 """Match a Cinder's Deployments with the settings of their components, for vertical autoscaling."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorage.cinder.types.service import Cinder

@@ -1,7 +1,5 @@
 """Render the backup service. It reads volumes straight from their backends, so it needs all keyrings and exports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final

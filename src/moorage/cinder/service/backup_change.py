@@ -3,8 +3,6 @@
 A target that is removed or replaced is kept too, so everything about it can be read from the mounted files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath

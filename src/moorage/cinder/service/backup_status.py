@@ -1,7 +1,5 @@
 """Judge the backup service, and decide whether a change of its target is held back."""
 
-from __future__ import annotations
-
 from moorage.cinder.workload import empty_check, storage_check
 from moorage.cinder.workload.availability import STARTING, is_overdue, service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES

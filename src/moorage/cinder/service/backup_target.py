@@ -1,7 +1,5 @@
 """Choose where a Cinder stores its backups: its own `backup` block, or a CinderBackupBackend."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field

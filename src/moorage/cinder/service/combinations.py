@@ -1,7 +1,5 @@
 """Warn about a Cinder's backends taken together, for `moorage lint` and for the Cinder's events."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Render cinder.conf and the other files that all services mount. Credentials are passed in the environment."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.catalog import option_types

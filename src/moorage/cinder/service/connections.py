@@ -1,7 +1,5 @@
 """Describe a Cinder's database, broker and Keystone account as connections, which pods get only after a trial."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """The Cinder controller and its watches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Final

@@ -1,7 +1,5 @@
 """List the Secrets that a Cinder refers to, and derive those that its pods read."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

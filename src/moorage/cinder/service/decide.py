@@ -5,8 +5,6 @@ An upgrade follows Cinder's rolling procedure: migrate the schema; replace the s
 backup service and the API, in that order; then migrate the data and restart the services to unpin their RPC versions.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.types.service import PROFILE

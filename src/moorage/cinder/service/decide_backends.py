@@ -1,7 +1,5 @@
 """Summarize the state of a Cinder's backends. These rules block nothing, so one bad backend affects no other."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

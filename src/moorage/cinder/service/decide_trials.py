@@ -1,7 +1,5 @@
 """Advance the trials of a Cinder's connections. These rules block nothing, because the served settings still apply."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.health import PROBE_AT

@@ -1,7 +1,5 @@
 """Put the filter of moorage-auth in front of the API, for `spec.delegation`."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from cryptography import x509
@@ -43,7 +41,7 @@ def ca_files(delegation: Delegation | None, secrets: Secrets) -> dict[str, bytes
     key = ref.key or "ca.crt"
     try:
         certificates = x509.load_pem_x509_certificates(secret_bytes(secrets.get(ref.name) or {}, key) or b"")
-    except (ValueError, x509.InvalidVersion):
+    except ValueError, x509.InvalidVersion:
         problem = f'Secret "{ref.name}" does not exist or has no PEM certificates in "{key}"'
         return Waiting("WaitingForDelegationCA", f"spec.delegation.caBundleSecretRef: {problem}", after=POLL)
 

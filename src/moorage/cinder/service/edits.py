@@ -1,7 +1,5 @@
 """Find the edits of a Cinder that strand volumes or backups, or lift a restriction."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 from urllib.parse import urlsplit

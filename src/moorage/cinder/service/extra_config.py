@@ -1,7 +1,5 @@
 """Admission rules for `spec.extraConfig`. Messages leave out the values, which may be passwords."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Find the faults that belong to no backend: stranded volumes, leftover services and types that cannot be placed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Name the change that a running Cinder does not get, for `status.heldChange`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Build the manifests of a Cinder's API, scheduler and Jobs."""
 
-from __future__ import annotations
-
 import json
 from typing import Final
 

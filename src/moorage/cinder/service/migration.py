@@ -3,8 +3,6 @@
 All volume pods mount one Secret, which the kubelet updates in place. An edit of one backend so restarts no other.
 """
 
-from __future__ import annotations
-
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.exports import LIST_KEY
 from moorage.cinder.workload.names import MIGRATION

@@ -1,7 +1,5 @@
 """Build the NetworkPolicy of a Cinder, with egress to the storage of its backends."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

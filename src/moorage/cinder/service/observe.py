@@ -1,7 +1,5 @@
 """Read the state of a Cinder from the cache."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Choose between Cinder's policy by role and its old one, in which any role on a project may change its volumes."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.types.service import CinderSpec

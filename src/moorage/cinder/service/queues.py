@@ -4,8 +4,6 @@ RabbitMQ 4.3 refuses oslo.messaging's classic queues. But no broker converts a q
 Cinder keeps the type that it started with until its spec names another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

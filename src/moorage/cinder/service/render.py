@@ -1,7 +1,5 @@
 """Render a Cinder's credentials, configuration and baseline from its inputs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

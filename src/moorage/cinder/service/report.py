@@ -1,7 +1,5 @@
 """Build a Cinder's conditions, status and events by evaluating the rules of `decide` again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

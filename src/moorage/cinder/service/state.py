@@ -1,11 +1,9 @@
 """The observed state of a Cinder during one reconcile, and the plans that change it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
@@ -45,7 +43,7 @@ Step = Literal[
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 
-Action: TypeAlias = ChildAction | Prune
+type Action = ChildAction | Prune
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +54,7 @@ class Plan:
     actions: tuple[Action, ...]
 
 
-RuleResult: TypeAlias = Satisfied | Plan | Outcome
+type RuleResult = Satisfied | Plan | Outcome
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,8 +3,6 @@
 The files come from the Secrets that the volume services mount, so a key or an edit that is held back reaches no pod.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Build the broker's URL from `spec.messaging` and its Secret."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Final

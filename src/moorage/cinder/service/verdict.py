@@ -1,7 +1,5 @@
 """List the checks that give a Cinder's verdict: everything that a new volume needs, causes first."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.audit.placement import LACKS_ROOM, Fit

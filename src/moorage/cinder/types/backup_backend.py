@@ -1,7 +1,5 @@
 """The CinderBackupBackend resource. The API server enforces its bounds and CEL rules even without the webhook."""
 
-from __future__ import annotations
-
 from typing import ClassVar, Final, Literal
 
 from moorage.schema.kind import Kind

@@ -1,7 +1,5 @@
 """The settings for reaching a Ceph pool, shared by RBD backends and the backup target."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final
 
 from moorage.openstack.types import NameRef

@@ -1,7 +1,5 @@
 """The findings in the status of a Cinder or a backend."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.schema.model import Model, field

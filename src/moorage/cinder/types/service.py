@@ -1,7 +1,5 @@
 """The Cinder resource. The API server enforces its bounds and CEL rules even without the webhook."""
 
-from __future__ import annotations
-
 from typing import Annotated, ClassVar, Final, Literal
 
 from moorage.core.cluster_domain import service_host

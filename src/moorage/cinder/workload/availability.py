@@ -1,7 +1,5 @@
 """Distinguish a service that is down from one that is starting or being replaced."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Final
 

@@ -4,8 +4,6 @@ The Cinder controller rolls a new baseline out to the scheduler. The backend con
 scheduler runs it. So volume services follow the database migration, and a broken configuration does not reach them.
 """
 
-from __future__ import annotations
-
 import json
 from functools import lru_cache
 from typing import Final

@@ -1,7 +1,5 @@
 """What the monitor and the pods of a volume or backup service report."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

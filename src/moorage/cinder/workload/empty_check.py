@@ -3,8 +3,6 @@
 The Job reads Cinder's database, so its count is current, and it also works while the service is down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

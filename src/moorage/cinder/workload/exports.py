@@ -1,7 +1,5 @@
 """Make NFS exports visible in a pod. The service and the monitor stay unprivileged."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """List a Cinder's pods, and describe their failures without the secrets in their environment."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 from urllib.parse import unquote, urlsplit

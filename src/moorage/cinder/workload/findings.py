@@ -1,7 +1,5 @@
 """Condense findings for a status, whose size must not depend on the number of volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 from typing import Final

@@ -1,7 +1,5 @@
 """Fetch the diagnosis from the monitor in a volume, backup or scheduler pod."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -130,6 +128,6 @@ async def _diagnosis(ctx: ReconcileContext, pod: JsonObject, host: str) -> Diagn
         if len(response.body) > _MAX_RESPONSE:
             return None
         diagnosis = Diagnosis.model_validate_json(response.body)
-    except (TimeoutError, HttpError, OSError, ValidationError):
+    except TimeoutError, HttpError, OSError, ValidationError:
         return None
     return diagnosis if diagnosis.host == host else None

@@ -3,8 +3,6 @@
 The figures are in MiB. They leave a margin above the peaks in test_memory.py and test_guards.py of tests/e2e/cinder.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Build the monitor sidecar of a volume, backup or scheduler pod, and the probes that it answers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

@@ -1,7 +1,5 @@
 """Names and labels of the objects that belong to one backend."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.types.service import GROUP

@@ -3,8 +3,6 @@
 No shell interprets text from a resource, and no argument contains a secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final
 

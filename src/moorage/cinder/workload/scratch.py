@@ -1,7 +1,5 @@
 """The directories that Cinder's pods can write, and the claim for image conversion."""
 
-from __future__ import annotations
-
 import posixpath
 from pathlib import PurePosixPath
 from typing import Final

@@ -5,8 +5,6 @@ what `python3 -m` does. Pod templates name only the launchers, because a pod can
 during an upgrade of the operator.
 """
 
-from __future__ import annotations
-
 import io
 import zipfile
 from functools import cache, lru_cache

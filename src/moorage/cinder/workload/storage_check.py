@@ -4,8 +4,6 @@ The Job runs where the service does, because the operator may have no route to t
 If the new one leads to other storage, the Job also fails while that would strand volumes or backups.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The `moorage cinder` commands, with one module per subcommand."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.cli.cinder import audit, explain_volume, manage, move_volumes

@@ -1,7 +1,5 @@
 """The `moorage cinder audit` command."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.cli.cinder.reading import compare_storage_option, open_collector, stuck_after_option

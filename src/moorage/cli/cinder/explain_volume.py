@@ -1,7 +1,5 @@
 """The `moorage cinder explain-volume` command."""
 
-from __future__ import annotations
-
 import sys
 
 import click

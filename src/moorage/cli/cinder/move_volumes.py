@@ -1,7 +1,5 @@
 """The `moorage cinder move-volumes` command."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

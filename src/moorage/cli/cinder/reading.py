@@ -1,7 +1,5 @@
 """The options and the connection of the commands that read any Cinder through its API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """`moorage delegation audit`."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping
@@ -35,7 +33,7 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
         time = datetime.fromisoformat(text)
         if 1970 <= time.year < 9999:
             return time if time.tzinfo else time.replace(tzinfo=UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         pass
     raise click.BadParameter("must be a time such as 2026-03-04 or 2026-03-04T09:00, or an age such as 30m, 12h or 7d")
 

@@ -1,7 +1,5 @@
 """Print audit events while they are verified, so that an export of any length needs little memory."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice

@@ -1,7 +1,5 @@
 """`moorage delegation backup|restore`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

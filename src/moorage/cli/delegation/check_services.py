@@ -1,7 +1,5 @@
 """`moorage delegation check-services`."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from functools import partial
 from operator import itemgetter

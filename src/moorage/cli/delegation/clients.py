@@ -1,7 +1,5 @@
 """`moorage delegation client`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """`moorage delegation configure`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """`moorage delegation grant`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """`moorage delegation master-key`."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from dataclasses import asdict
 from operator import itemgetter

@@ -1,13 +1,11 @@
 """Options and output shared by the delegation commands."""
 
-from __future__ import annotations
-
 import functools
 import json
 import sys
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
@@ -15,8 +13,6 @@ from moorage.cli.options import delegation_endpoint_option, os_cloud_option, pos
 from moorage.cli.output import print_json, print_table
 from moorage.core.errors import TransportError
 from moorage.core.meta import JsonObject
-
-T = TypeVar("T")
 
 config_option = click.option(
     "--config",
@@ -61,7 +57,7 @@ def given(values: Mapping[str, Any]) -> JsonObject:
     return {name: value for name, value in values.items() if value not in (None, ())}
 
 
-def run(work: Coroutine[Any, Any, T]) -> T:
+def run[T](work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine. An operator sees the cause of an outage, which API callers do not."""
     import uvloop
 

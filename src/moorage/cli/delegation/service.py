@@ -1,7 +1,5 @@
 """`moorage delegation init|serve|check|dev-svid`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`moorage delegation store`."""
 
-from __future__ import annotations
-
 from operator import itemgetter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`moorage delegation trusts`."""
 
-from __future__ import annotations
-
 from operator import itemgetter
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The `moorage keystone` commands, with one module per subcommand."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.cli.keystone import audit, credentials, explain_login, import_, manage, offboard, saml_metadata

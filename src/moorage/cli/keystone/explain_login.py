@@ -1,7 +1,5 @@
 """The `moorage keystone explain-login` command."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final

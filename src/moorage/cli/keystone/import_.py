@@ -1,7 +1,5 @@
 """The `moorage keystone import` command."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

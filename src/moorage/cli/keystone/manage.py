@@ -1,7 +1,5 @@
 """The `moorage keystone manage` command."""
 
-from __future__ import annotations
-
 from moorage.cli.manage import manage_command
 
 command = manage_command(

@@ -1,7 +1,5 @@
 """The `moorage keystone offboard` command."""
 
-from __future__ import annotations
-
 import click
 
 from moorage.cli.confirmation import confirm

@@ -1,7 +1,5 @@
 """Edit a client's role ceiling, which the API only replaces as a whole."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Get a delegated token as a service or a workload would, from a grant that is deleted afterwards."""
 
-from __future__ import annotations
-
 import time
 import uuid
 from collections.abc import Callable, Iterator
@@ -113,7 +111,7 @@ def _redeem(cloud: Cloud, grant: JsonObject, svid: SvidFiles) -> str:
         with session.session:
             response = session.post(url, data=form, redirect=False, raise_exc=False, log=False)
         body = response.json()
-    except (ClientException, ValueError):
+    except ClientException, ValueError:
         fix = "Run this command on one of the service's hosts, with its current SVID and trust bundle"
         raise TransportError(url, "no response from the delegation service over mutual TLS", fix) from None
 

@@ -1,7 +1,5 @@
 """Call the delegation API and Keystone with credentials from clouds.yaml or the OS_* variables."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Final, cast
@@ -164,7 +162,7 @@ class Cloud:
         response = send(self._session, url, method, json=body, params=query, headers=headers, redirect=False)
         try:
             return {} if response.status_code == 204 else dict(response.json())
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise TransportError(
                 url, f"the response ({response.status_code}) is not JSON", "Check the endpoint"
             ) from None

@@ -1,7 +1,5 @@
 """Find the stack owners whose roles depend on a federated group membership."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache, cached_property

@@ -1,7 +1,5 @@
 """Show names in place of the IDs of users, projects and services."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final
@@ -62,9 +60,9 @@ class KeystoneNames:
 
         try:
             self._found[kind, id] = self._cloud.read_keystone(f"{kind}s", id).get(kind, {})
-        except (exceptions.Forbidden, exceptions.NotFound):
+        except exceptions.Forbidden, exceptions.NotFound:
             self._found[kind, id] = {}
-        except (exceptions.ClientException, MoorageError):  # further attempts could lock the account
+        except exceptions.ClientException, MoorageError:  # further attempts could lock the account
             self._warn_once("Keystone is unreachable or refuses the login")
             self._cloud = None
             return {}

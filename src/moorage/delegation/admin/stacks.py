@@ -1,7 +1,5 @@
 """Report the Heat stacks that would lose roles under a grant, cannot move to one, or have roles that lapse."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from contextlib import suppress

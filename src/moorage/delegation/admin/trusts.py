@@ -1,7 +1,5 @@
 """Report Keystone's trusts and the grants that would replace them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime, timedelta

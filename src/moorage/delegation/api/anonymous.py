@@ -3,8 +3,6 @@
 They share the event loop and Keystone with the services, and only Keystone can tell a valid token from junk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import time

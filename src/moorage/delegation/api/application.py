@@ -1,7 +1,5 @@
 """Build the aiohttp application: routing, the per-address rate limit, error handling and request metrics."""
 
-from __future__ import annotations
-
 import re
 import time
 import traceback

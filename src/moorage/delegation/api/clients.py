@@ -1,7 +1,5 @@
 """Handlers of the client registry and of `/v4/delegatable-services`."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from moorage.delegation.clients import operations

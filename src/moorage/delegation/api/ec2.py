@@ -1,7 +1,5 @@
 """Handlers for EC2 credentials under a grant, at Keystone's paths. Requests with its own tokens are passed on."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from aiohttp import web

@@ -1,7 +1,5 @@
 """The Identity v3 routes that the stock `auth_token` middleware uses. `passthrough` serves all others."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import cast
 
@@ -132,7 +130,7 @@ def _point_identity_here(request: web.Request, response: web.Response) -> None:
     try:
         body = orjson.loads(cast(bytes, response.body))
         point_identity_at(_base_url(request), body["token"].get("catalog", ()))
-    except (AttributeError, LookupError, TypeError, ValueError):
+    except AttributeError, LookupError, TypeError, ValueError:
         raise Unavailable("Keystone", f"{request.method} /auth/tokens returned no readable token") from None
     response.body = orjson.dumps(body)
 

@@ -1,7 +1,5 @@
 """Handlers of `/v4/service-grants`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Handlers of discovery, JWKS and key rotation."""
 
-from __future__ import annotations
-
 import time
 from typing import get_args
 

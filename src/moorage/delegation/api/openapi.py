@@ -1,7 +1,5 @@
 """Build the OpenAPI document from the route table and the pydantic models."""
 
-from __future__ import annotations
-
 import inspect
 from functools import cache
 from http import HTTPStatus

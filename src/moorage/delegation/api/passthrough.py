@@ -1,7 +1,5 @@
 """Pass Identity requests on to Keystone with the caller's own credentials, never with the service account's."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 from urllib.parse import quote, unquote

@@ -1,7 +1,5 @@
 """Audit the changes that authenticated callers were refused. The token endpoint audits its own refusals."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from aiohttp import web

@@ -1,12 +1,10 @@
 """Read bodies, queries and credentials from HTTP requests."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Final
 
 from aiohttp import web
 from aiohttp.http import HttpProcessingError
@@ -29,8 +27,6 @@ from moorage.delegation.tokens.signing import is_delegated_token
 from moorage.delegation.tokens.validation import authenticate_user
 
 from .anonymous import AnonymousLimits
-
-M = TypeVar("M", bound=Record)
 
 MAX_JSON_BYTES: Final = 256 * 1024
 FORM: Final = "application/x-www-form-urlencoded"
@@ -73,7 +69,7 @@ async def read_body(request: web.Request, content_type: str, limit: int = MAX_JS
                 if request.content.at_eof():
                     return body
                 body += await request.content.readany()
-    except (OSError, HttpProcessingError, web.RequestPayloadError):
+    except OSError, HttpProcessingError, web.RequestPayloadError:
         raise invalid_request("the request body is incomplete") from None
     raise invalid_request(f"the request body must be at most {limit} bytes")
 
@@ -84,14 +80,14 @@ async def read_form(request: web.Request) -> Form:
     return Form(await read_body(request, FORM, MAX_FORM_BYTES))
 
 
-async def read_json(request: web.Request, model: type[M]) -> M:
+async def read_json[M: Record](request: web.Request, model: type[M]) -> M:
     try:
         return model.model_validate_json(await read_body(request, "application/json") or b"{}")
     except ValidationError as error:
         raise invalid_request(describe(error)) from None
 
 
-def read_query(request: web.Request, model: type[M]) -> M:
+def read_query[M: Record](request: web.Request, model: type[M]) -> M:
     values = dict(request.query)
     if len(values) != len(request.query):
         raise invalid_request("send each query parameter only once")

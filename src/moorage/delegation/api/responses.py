@@ -1,7 +1,5 @@
 """JSON responses, pagination links and the two error formats."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """The route table, from which both the router and the OpenAPI document are built."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal

@@ -3,8 +3,6 @@
 Responses contain only what the token already holds, the catalog, and the projects that its roles may read.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 from urllib.parse import unquote

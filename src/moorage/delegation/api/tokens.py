@@ -1,7 +1,5 @@
 """The OAuth2 token and introspection endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 

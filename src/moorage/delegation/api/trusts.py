@@ -3,8 +3,6 @@
 The handlers only translate: the functions behind `/v4` decide. Keystone's own trusts are passed on to Keystone.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from aiohttp import web

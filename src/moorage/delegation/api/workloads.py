@@ -1,7 +1,5 @@
 """A workload's login, which looks like that of an application credential, and the deletion of a workload."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 import structlog
@@ -37,7 +35,7 @@ def is_workload_login(body: Any, content: bytes) -> bool:
         return bool(
             body["auth"]["identity"]["application_credential"]["id"].strip().lower().startswith(CREDENTIAL_PREFIX)
         )
-    except (AttributeError, LookupError, TypeError):
+    except AttributeError, LookupError, TypeError:
         return False
 
 

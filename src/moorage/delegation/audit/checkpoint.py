@@ -6,8 +6,6 @@ Comparing IDs shows which changes a store or a backup lacks, without a clock.
 change/{writer}   the number of this writer's last change
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable
 from pathlib import Path
@@ -77,7 +75,7 @@ class Checkpoint(BaseModel):
         path = directory / CHECKPOINT_NAME
         try:
             return cls.parse(path.read_bytes(), path)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return cls()
 
     @classmethod

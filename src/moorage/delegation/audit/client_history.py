@@ -1,15 +1,12 @@
 """Find a client's last state. Each change names the state that it replaced, so no clock is needed to order them."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from moorage.delegation.clients.models import Client
 
-State: TypeAlias = Client | None
+type State = Client | None
 
 
 @dataclass(slots=True)

@@ -1,7 +1,5 @@
 """Compare the audit events that were read with those that are known to exist."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

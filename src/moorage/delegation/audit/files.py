@@ -1,15 +1,12 @@
 """Find the files in audit directories and read their lines, however they were renamed or compressed."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import lzma
-import shutil
-import subprocess
 import zlib
 from collections.abc import Callable, Generator, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from compression import zstd
+from contextlib import AbstractContextManager
 from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final
@@ -40,7 +37,7 @@ def find_files(directory: Path, visited: set[Path]) -> Iterator[Path]:
         raise RefusedError(str(directory), f"cannot be read: {error.strerror}", "Check its permissions") from None
 
 
-def read_lines(path: Path) -> Generator[bytes, None, None]:
+def read_lines(path: Path) -> Generator[bytes]:
     """Yield the lines of a plain or compressed file. The last one may lack its newline."""
     try:
         with _open(path) as file:
@@ -51,32 +48,18 @@ def read_lines(path: Path) -> Generator[bytes, None, None]:
                         line += file.readline(_MAX_LINE_BYTES)
                 if line:
                     yield line
-    except (OSError, EOFError, lzma.LZMAError, zlib.error) as error:
+    except (OSError, EOFError, lzma.LZMAError, zstd.ZstdError, zlib.error) as error:
         cause = getattr(error, "strerror", None) or error
         fix = "Check its permissions, or replace it with an intact copy"
         raise RefusedError(str(path), f"cannot be read: {cause}", fix) from None
-
-
-@contextmanager
-def _open_zstd(path: Path) -> Iterator[Any]:
-    """Yield a stream of the file, decompressed by the `zstd` program. Python reads this format only from 3.14 on."""
-    if (program := shutil.which("zstd")) is None:
-        raise RefusedError(str(path), "is compressed with zstd", "Install zstd, or decompress the file")
-    with (
-        path.open("rb") as file,
-        subprocess.Popen([program, "-dcqq"], stdin=file, stdout=subprocess.PIPE) as process,  # noqa: S603
-    ):
-        yield process.stdout
-    if process.returncode:
-        raise OSError("zstd reports that it is damaged")
 
 
 _OPENERS: Final[dict[bytes, Callable[[Path], AbstractContextManager[Any]]]] = {
     b"\x1f\x8b": gzip.open,
     b"BZh": bz2.open,
     b"\xfd7zXZ\0": lzma.open,
-    b"\x28\xb5\x2f\xfd": _open_zstd,
-    b"\x50\x2a\x4d\x18": _open_zstd,  # as pzstd writes it
+    b"\x28\xb5\x2f\xfd": zstd.open,
+    b"\x50\x2a\x4d\x18": zstd.open,  # as pzstd writes it
 }
 
 

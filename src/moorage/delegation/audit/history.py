@@ -1,7 +1,5 @@
 """Collect the audited changes that a backup may lack. The times and the order of the events do not matter."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field

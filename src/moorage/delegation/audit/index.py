@@ -5,8 +5,6 @@ one that announces a change. The index is not signed, because an added line can 
 Retention replaces the lines of the files that it deletes with one line that holds the first day it kept.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

@@ -5,8 +5,6 @@ its file was renamed, truncated or deleted. A partly written line can therefore 
 can be rotated while the service runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import os

@@ -1,7 +1,5 @@
 """Identify a node to the other nodes and to the operator."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import socket

@@ -4,8 +4,6 @@ audit-node/{node id}         the day on which the node last served, and its host
 audit-process/{process id}   the same for each process, because a cloned node has the ID of its original
 """
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Iterable, Sequence

@@ -3,8 +3,6 @@
 Events are identified by content, not file name.
 """
 
-from __future__ import annotations
-
 import heapq
 import hmac
 import re
@@ -15,7 +13,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import chain, islice
 from pathlib import Path
-from typing import Final, TypeAlias
+from typing import Final
 
 import orjson
 
@@ -28,7 +26,7 @@ from .coverage import Coverage
 from .files import MIDNIGHT_MARGIN, find_files, read_lines
 from .log import FORMAT, signature
 
-Keys: TypeAlias = bytes | Sequence[bytes]
+type Keys = bytes | Sequence[bytes]
 """One audit key, or several if the master key was rotated."""
 
 _EVENT_MARK: Final = b"schemas.dmtf.org/cloud/audit"
@@ -181,7 +179,7 @@ def _verify(line: bytes, where: str, key: Keys) -> JsonObject:
         keys = [key] if isinstance(key, bytes) else key
         if any(hmac.compare_digest(claimed, signature(event, each)) for each in keys):
             return event | {"signature": claimed}
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         pass
     fix = "Use an intact copy, or put the key of that time back as the first line of the key file"
     raise RefusedError(where, "the event was altered, or signed with another master key", fix)

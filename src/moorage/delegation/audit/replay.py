@@ -1,7 +1,5 @@
 """Re-apply audited revocations and client changes to a restored store. An uncertain outcome never grants access."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

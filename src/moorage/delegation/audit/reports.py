@@ -3,8 +3,6 @@
 meta/rolled_back/{node name}   the node's report
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

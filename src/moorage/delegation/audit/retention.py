@@ -3,8 +3,6 @@
 After a crash at any step, each event is either still in a complete file, or the index shows a restore that it is gone.
 """
 
-from __future__ import annotations
-
 import fcntl
 import gzip
 import hashlib
@@ -105,5 +103,5 @@ def _has_same_content(path: Path, target: Path) -> bool:
     try:
         with gzip.open(target) as compressed, path.open("rb") as plain:
             return hashlib.file_digest(compressed, "sha256").digest() == hashlib.file_digest(plain, "sha256").digest()
-    except (gzip.BadGzipFile, EOFError, zlib.error):
+    except gzip.BadGzipFile, EOFError, zlib.error:
         return False

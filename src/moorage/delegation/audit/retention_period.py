@@ -4,8 +4,6 @@ The directory records its period in a hidden file. Omitting `audit_retention_day
 were kept until then, whether the line was lost or never written.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -45,7 +43,7 @@ def retention_days(options: DelegationOptions) -> int:
 def _recorded(directory: Path) -> int | None:
     try:
         return int((directory / _RECORD_NAME).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

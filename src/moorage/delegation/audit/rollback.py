@@ -7,8 +7,6 @@ meta/last_change   the ID of the latest change. A store that has this change als
 meta/rolled_back   the IDs of changes that a node found missing. This mark stops the other nodes too
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Find the audit events that involve given IDs, in memory that does not grow with the log."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

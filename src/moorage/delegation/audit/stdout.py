@@ -1,7 +1,5 @@
 """Copy audit events to standard output for a log collector. A slow collector never delays a request."""
 
-from __future__ import annotations
-
 import os
 import queue
 import threading

@@ -4,8 +4,6 @@ A store's ID is a change with the number 0. `init` and `restore` each write a ne
 those of its predecessors. Nodes remember them like any other change, and so does release 0.4.0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final

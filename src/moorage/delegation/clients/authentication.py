@@ -1,7 +1,5 @@
 """Identify a client by its X.509-SVID or JWT-SVID."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from dataclasses import dataclass

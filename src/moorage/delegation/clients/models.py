@@ -1,9 +1,7 @@
 """The OAuth2 client resource and the requests that change it."""
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import Annotated, Final, Literal, TypeAlias
+from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
@@ -23,7 +21,7 @@ from moorage.delegation.roles import Ceiling
 
 SERVICE_GRANT: Final = "urn:openstack:params:oauth:grant-type:service-grant"
 TOKEN_EXCHANGE: Final = "urn:ietf:params:oauth:grant-type:token-exchange"  # noqa: S105
-AuthMethod: TypeAlias = Literal["tls_client_auth", "private_key_jwt"]
+AuthMethod = Literal["tls_client_auth", "private_key_jwt"]
 _TEN_YEARS: Final = 3653 * 86400
 
 

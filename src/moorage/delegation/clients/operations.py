@@ -1,7 +1,5 @@
 """Create, read, update and delete clients."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Iterable
 

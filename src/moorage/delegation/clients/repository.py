@@ -5,8 +5,6 @@ client-svid/{pattern}   the last enabled client with this pattern; a hint that i
 client-registry         written by every change, which serializes the uniqueness checks
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final
 

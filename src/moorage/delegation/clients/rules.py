@@ -1,7 +1,5 @@
 """Pure rules for registering and changing clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from moorage.delegation.config import Config

@@ -1,7 +1,5 @@
 """Defaulting and validation beyond the schema. Rules that depend on the server's configuration are left to it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

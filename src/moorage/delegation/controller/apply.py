@@ -1,7 +1,5 @@
 """Perform one planned write."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.runtime.context import ReconcileContext

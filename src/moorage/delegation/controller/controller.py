@@ -1,7 +1,5 @@
 """Declare the DelegatableService controller and its watches to the runtime."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, key_of

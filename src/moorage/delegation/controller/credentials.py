@@ -1,7 +1,5 @@
 """Read the credentials Secret. It also holds the URLs, so editing a resource cannot redirect the password."""
 
-from __future__ import annotations
-
 import base64
 import ssl
 from dataclasses import dataclass

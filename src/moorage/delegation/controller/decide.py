@@ -1,7 +1,5 @@
 """Choose the next write. Only deleting the resource ever deletes a client."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.edits import CHANGE_HELD_BACK

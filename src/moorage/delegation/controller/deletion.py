@@ -1,7 +1,5 @@
 """Name the effect that deleting a DelegatableService has on its client."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 from moorage.core.meta import JsonObject, text_at

@@ -3,8 +3,6 @@
 The operator has no SVID of the client, so it cannot request a token itself.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

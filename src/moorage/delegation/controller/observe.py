@@ -1,7 +1,5 @@
 """Read the resource, its credentials, its client and the roles that it names."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 from weakref import WeakKeyDictionary

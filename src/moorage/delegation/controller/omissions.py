@@ -1,7 +1,5 @@
 """Keep the restrictions of a client that its resource omits. A lost line is no consent to wider access."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

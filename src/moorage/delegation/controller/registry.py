@@ -1,7 +1,5 @@
 """Read and write one client through the /v4 API. Every failure becomes a ReconcileError."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Final

@@ -1,7 +1,5 @@
 """Build the status and events of a DelegatableService."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core import conditions

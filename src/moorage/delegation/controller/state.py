@@ -1,7 +1,5 @@
 """The observed state and the planned writes that the reconcile phases exchange."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal

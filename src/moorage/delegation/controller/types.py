@@ -1,7 +1,5 @@
 """The DelegatableService schema. `moorage lint` loads it, so it must not import the server's pydantic models."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final, Literal
 
 from moorage.delegation.spiffe.ids import MAX_LENGTH

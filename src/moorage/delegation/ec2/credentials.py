@@ -6,14 +6,12 @@ ec2/{sha256(access)}   the record, with its secret encrypted
 ec2-grant/{grant id}   the access keys of a grant, separated by spaces
 """
 
-from __future__ import annotations
-
 import hashlib
 import secrets
 import time
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.audit.events import Event
@@ -33,7 +31,7 @@ from moorage.delegation.tokens.request import RedemptionRequest
 from moorage.delegation.tokens.signing import IssuedToken
 from moorage.delegation.tokens.validation import caller_from_claims
 
-Verifier: TypeAlias = Callable[[JsonObject, str, float], bool]
+type Verifier = Callable[[JsonObject, str, float], bool]
 MAX_PER_GRANT: Final = 10
 _BY_GRANT: Final = "ec2-grant/"
 

@@ -1,7 +1,5 @@
 """Verify the AWS request signatures that services forward to `/v3/ec2tokens` and `/v3/s3tokens`."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 from datetime import UTC, datetime
@@ -50,5 +48,5 @@ def verify_s3(request: JsonObject, secret: str, _now: float) -> bool:
         else:
             expected = base64.b64encode(hmac.digest(secret.encode(), message, "sha1")).decode()
         return hmac.compare_digest(expected, request["signature"])
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return False

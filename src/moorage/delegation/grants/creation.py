@@ -1,7 +1,5 @@
 """Create a grant: check the grantor, the grantee, the roles and the quotas."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from dataclasses import replace

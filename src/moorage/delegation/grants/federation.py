@@ -5,8 +5,6 @@ trace of the memberships until the next login. A grant therefore records the gro
 Any doubt counts as a lapse, which refuses requests just as a removal does but can be undone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from datetime import datetime, timedelta
 from typing import Final

@@ -1,7 +1,5 @@
 """Decide how long a grant stays paused after its grantor lost access, before it is disabled permanently."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple

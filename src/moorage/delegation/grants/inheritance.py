@@ -1,7 +1,5 @@
 """Give a workload's new grant the roles and services of its older ones, so that no renewal or takeover widens it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

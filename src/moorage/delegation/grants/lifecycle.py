@@ -1,7 +1,5 @@
 """Check grants against Keystone, and pause, disable or purge those that can no longer be used."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterable
 from contextlib import suppress

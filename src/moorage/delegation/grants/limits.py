@@ -1,7 +1,5 @@
 """Limit a grant to services. Its tokens get them as their audience, which every API enforces."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 

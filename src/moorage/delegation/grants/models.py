@@ -1,9 +1,7 @@
 """The service grant resource and its requests."""
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import Annotated, Literal, Self, TypeAlias
+from typing import Annotated, Literal, Self
 
 from pydantic import AwareDatetime, Field, computed_field, model_validator
 from pydantic.json_schema import SkipJsonSchema
@@ -23,9 +21,9 @@ from moorage.delegation.models import (
 )
 from moorage.delegation.workloads.models import ExactValue, WorkloadGrantee, WorkloadId, WorkloadName, WorkloadRequest
 
-DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
-LossReason: TypeAlias = Literal["role_lost", "grantor_disabled", "project_disabled"]
-PausedReason: TypeAlias = Literal[
+DisabledReason = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
+LossReason = Literal["role_lost", "grantor_disabled", "project_disabled"]
+PausedReason = Literal[
     "client_disabled",
     "service_grants_off",
     "cross_domain_off",
@@ -35,8 +33,8 @@ PausedReason: TypeAlias = Literal[
     "membership_lapsed",
     LossReason,
 ]
-Status: TypeAlias = Literal["active", "paused", "disabled"]
-Missing: TypeAlias = Literal["user", "project"]
+Status = Literal["active", "paused", "disabled"]
+Missing = Literal["user", "project"]
 
 
 class ClientGrantee(Record):
@@ -50,7 +48,7 @@ class UserGrantee(Record):
     user_id: str
 
 
-Grantee: TypeAlias = ClientGrantee | UserGrantee | WorkloadGrantee
+Grantee = ClientGrantee | UserGrantee | WorkloadGrantee
 
 
 class Target(Record):

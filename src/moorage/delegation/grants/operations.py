@@ -1,7 +1,5 @@
 """Show and delete grants. A grant that the caller may not see looks like one that does not exist."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

@@ -16,8 +16,6 @@ such a grant, and never read those keys. For any grant that is limited to servic
 because nodes of 0.5.0 and earlier would ignore the limit.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 import uuid

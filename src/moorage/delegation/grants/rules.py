@@ -1,7 +1,5 @@
 """Pure authorization decisions about grants. Policy cannot override them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """List the grants that match a query, and say whether the caller can see all of them."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator
 from typing import Final

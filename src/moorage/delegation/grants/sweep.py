@@ -4,8 +4,6 @@ meta/grant_sweep   the last grant checked and when the next batch is due, shared
 meta/grace_sweep   the same for the grants in their grace period
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import AsyncIterator
 from typing import Final

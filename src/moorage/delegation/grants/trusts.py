@@ -1,7 +1,5 @@
 """Translate between Keystone's trusts and grants, for services that can use only the OS-TRUST API."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Final, NamedTuple, Self
 

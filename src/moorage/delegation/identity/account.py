@@ -1,7 +1,5 @@
 """The service's own Keystone account: its client and the permissions it needs."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

@@ -1,7 +1,5 @@
 """An authenticated caller, and how it authenticated."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final

@@ -1,7 +1,5 @@
 """Let concurrent requests for many projects share one list of the disabled ones, instead of reading each project."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager

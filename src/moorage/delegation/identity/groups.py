@@ -1,7 +1,5 @@
 """Read a user's groups, and the roles that groups have on a project."""
 
-from __future__ import annotations
-
 import uuid
 from collections import defaultdict
 

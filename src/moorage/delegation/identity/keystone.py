@@ -4,15 +4,13 @@ Each read has three outcomes: a value, a definite "does not exist", or `Unavaila
 must never look like a missing user or an empty role list, because those disable grants permanently.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time
 from collections.abc import AsyncIterator, Awaitable, Mapping
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from pydantic import ValidationError
 
@@ -46,8 +44,6 @@ from .models import (
 )
 from .projects import EndpointFilter, Projects
 from .reads import Cached, SharedReads
-
-M = TypeVar("M", bound=Record)
 
 TOKEN_SYNTAX: Final = re.compile(r"[!-~]{1,12000}")
 _REVOCATION_OVERLAP: Final = 300
@@ -208,7 +204,7 @@ class Keystone:
             rules = await self._list(RoleInference, "/role_inferences", "role_inferences", {})
         return {rule.prior_role.id: frozenset(role.id for role in rule.implies) for rule in rules}
 
-    def _find(self, model: type[M], collection: str, member: str, object_id: str) -> Awaitable[M | None]:
+    def _find[M: Record](self, model: type[M], collection: str, member: str, object_id: str) -> Awaitable[M | None]:
         async def fetch() -> M | None:
             async with self._request():
                 try:
@@ -223,14 +219,14 @@ class Keystone:
 
         return self._reads.read((collection, object_id), fetch)
 
-    async def _list(self, model: type[M], path: str, member: str, query: Mapping[str, str]) -> list[M]:
+    async def _list[M: Record](self, model: type[M], path: str, member: str, query: Mapping[str, str]) -> list[M]:
         """Read a list that must fit in one response."""
         body = await self.client.call("GET", path, params=list(query.items()))
         if not isinstance(body.get(member), list) or not is_complete(body):
             raise Unavailable("Keystone", f"GET {path} did not return a complete list")
         return [model.model_validate(item) for item in body[member]]
 
-    async def _pages(self, model: type[M], collection: str, query: Mapping[str, str]) -> list[M]:
+    async def _pages[M: Record](self, model: type[M], collection: str, query: Mapping[str, str]) -> list[M]:
         async with self._request():
             return [model.model_validate(item) for item in await self.client.pages(f"/{collection}", collection, query)]
 

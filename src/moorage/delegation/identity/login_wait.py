@@ -1,7 +1,5 @@
 """Let `check` see that the running node waits before it repeats a refused login, although a new login would succeed."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

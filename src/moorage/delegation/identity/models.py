@@ -1,24 +1,22 @@
 """The parts of Keystone's responses that decisions depend on. A missing field is an error unless Keystone omits it."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 from pydantic import AfterValidator, Field, StrictBool, field_validator
 
 from moorage.delegation.models import Record
 
 Timestamp = Annotated[datetime, AfterValidator(lambda value: value if value.tzinfo else value.replace(tzinfo=UTC))]
-Roles: TypeAlias = Mapping[str, str]
+type Roles = Mapping[str, str]
 """Role names by ID."""
-ImpliedRoles: TypeAlias = Mapping[str, frozenset[str]]
+type ImpliedRoles = Mapping[str, frozenset[str]]
 """The IDs that each role ID directly implies."""
-RoleSources: TypeAlias = Mapping[str, set[str | None]]
+type RoleSources = Mapping[str, set[str | None]]
 """By role ID, the groups through which a user has the role. None stands for a direct assignment."""
 
 

@@ -3,8 +3,6 @@
 A message only says which grants to recheck against Keystone, so a forged, repeated or lost one decides nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import re
@@ -74,7 +72,7 @@ def affected_scope(body: bytes) -> Scope | None:
         if "oslo.message" in message:  # the envelope of the messagingv2 driver
             message = orjson.loads(message["oslo.message"])
         event, payload = str(message["event_type"]), _Payload.model_validate(message["payload"])
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
 
     if payload.outcome != "success":

@@ -1,12 +1,10 @@
 """Read what Keystone would show to a token of its own: a project's endpoints, and other projects."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager
 from functools import lru_cache, partial
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.errors import forbidden, not_found
@@ -18,7 +16,7 @@ from moorage.openstack.identity.requests import quoted
 from .models import Endpoint
 from .reads import Cached
 
-RequestGuard: TypeAlias = Callable[[], AbstractAsyncContextManager[None]]
+type RequestGuard = Callable[[], AbstractAsyncContextManager[None]]
 """Applies the timeout, and turns every failure into `Unavailable`."""
 
 _MAX_AGE: Final = 60

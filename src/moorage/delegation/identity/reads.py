@@ -1,16 +1,12 @@
 """Ways to share Keystone reads between requests."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Hashable
-from typing import Any, Generic, TypeVar
+from typing import Any
 from weakref import WeakValueDictionary
 
 from moorage.delegation.batching import Batcher
-
-T = TypeVar("T")
 
 
 class SharedReads:
@@ -23,7 +19,7 @@ class SharedReads:
         # A batcher stays alive for as long as its worker runs.
         self._batchers: WeakValueDictionary[Hashable, Batcher[None, Any]] = WeakValueDictionary()
 
-    def read(self, key: Hashable, fetch: Callable[[], Awaitable[T]]) -> asyncio.Future[T]:
+    def read[T](self, key: Hashable, fetch: Callable[[], Awaitable[T]]) -> asyncio.Future[T]:
         batcher = self._batchers.get(key)
         if batcher is None:
 
@@ -34,7 +30,7 @@ class SharedReads:
         return batcher.submit(None)
 
 
-class Cached(Generic[T]):
+class Cached[T]:
     """A value that is read again once it is `max_age` seconds old."""
 
     def __init__(self, fetch: Callable[[], Awaitable[T]], max_age: float) -> None:

@@ -1,7 +1,5 @@
 """Evaluate policy with oslo.policy in process, or with Open Policy Agent over REST."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from pathlib import Path
 
@@ -58,7 +56,7 @@ def _read_overrides(path: Path) -> dict[str, str]:
         rules: object = policy.parse_file_contents(read_limited_text(path, MEDIUM_FILE))
     except FileTooLarge as error:
         raise InputError("policy.file", read_failure(error), "Check that it is the right file") from None
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         rules = None
     if not isinstance(rules, dict) or not all(isinstance(item, str) for pair in rules.items() for item in pair):
         raise InputError("policy.file", "must be YAML that maps rule names to strings", "Quote each rule")

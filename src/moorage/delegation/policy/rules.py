@@ -1,7 +1,5 @@
 """Default policy rules and their input. `delegation.rego` has the same rules for Open Policy Agent."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Verify a JWT-SVID that is presented as an OAuth 2.0 client assertion."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Sequence
@@ -97,7 +95,7 @@ async def verify_signature(text: str, bundles: TrustBundles) -> bytes:
         if key is None:
             raise invalid_client()
         return jws.deserialize_compact(text, key, algorithms=[header.alg]).payload
-    except (JoseError, ValueError):
+    except JoseError, ValueError:
         raise invalid_client() from None
 
 

@@ -1,7 +1,5 @@
 """Keep the trust domain's bundle current, from a file, a bundle endpoint or the Workload API."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import math
@@ -78,7 +76,7 @@ def parse_bundle(content: bytes) -> Bundle:
             elif key.get("use") == "jwt-svid" and key["kty"] in ("EC", "RSA"):
                 jwk = key | {"use": "sig"}  # joserfc knows only the uses of RFC 7517
                 jwt_keys[key["kid"]] = ECKey.import_key(jwk) if key["kty"] == "EC" else RSAKey.import_key(jwk)
-        except (JoseError, LookupError, TypeError, ValueError, x509.InvalidVersion):
+        except JoseError, LookupError, TypeError, ValueError, x509.InvalidVersion:
             raise ValueError(f"keys[{index}] is not a valid {key['use']} authority") from None
     return Bundle(frozenset(roots), jwt_keys, document.spiffe_sequence, document.spiffe_refresh_hint)
 
@@ -88,7 +86,7 @@ def svid_id(leaf: x509.Certificate) -> SpiffeId:
     try:
         names = leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         usage = leaf.extensions.get_extension_for_class(x509.KeyUsage).value
-    except (x509.ExtensionNotFound, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+    except x509.ExtensionNotFound, x509.DuplicateExtension, x509.UnsupportedGeneralNameType:
         raise ValueError("an SVID must have a URI SAN and a key usage") from None
     is_ca = any(isinstance(item.value, x509.BasicConstraints) and item.value.ca for item in leaf.extensions)
     if is_ca or usage.key_cert_sign or usage.crl_sign or not usage.digital_signature:

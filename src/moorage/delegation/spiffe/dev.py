@@ -1,7 +1,5 @@
 """A local SPIFFE authority for trials and tests. It attests nothing and keeps its keys unencrypted on disk."""
 
-from __future__ import annotations
-
 import base64
 import json
 import secrets
@@ -66,7 +64,7 @@ class DevAuthority:
         try:
             certificate = x509.load_pem_x509_certificate((directory / "ca.pem").read_bytes())
             ca_key, jwt_key = (ECKey.import_key((directory / name).read_bytes()) for name in ("ca.key", "jwt.key"))
-        except (OSError, ValueError, TypeError, JoseError):
+        except OSError, ValueError, TypeError, JoseError:
             fix = "Create them with `moorage delegation init --dev`"
             raise InputError(str(directory), "cannot load ca.pem, ca.key and jwt.key", fix) from None
         return cls(directory, certificate, ca_key, jwt_key)

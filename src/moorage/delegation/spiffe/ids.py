@@ -3,8 +3,6 @@
 Parsing is stricter than in the `spiffe` library: nothing is normalized, so each identity has exactly one spelling.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final, NamedTuple
 

@@ -1,10 +1,7 @@
 """TLS for a listener, with certificates and roots that rotate, and client authentication by X.509-SVID."""
 
-from __future__ import annotations
-
 import os
 import ssl
-import sys
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
@@ -60,7 +57,7 @@ class ServerTls:
         if peer is None:
             if ssl_object.getpeercert(binary_form=True) is None:
                 return None
-            peer = self._peers[ssl_object] = _parse_peer(_verified_chain(ssl_object))
+            peer = self._peers[ssl_object] = _parse_peer(ssl_object.get_verified_chain())
         self._bundles.check()
         if peer.spiffe_id.trust_domain != self._bundles.options.trust_domain:
             raise invalid_client("client certificate: the SVID belongs to another trust domain")
@@ -116,15 +113,6 @@ class ServerTls:
                 _log.warning("keeping the previous certificate", option=self._option, error=str(error))
             self._failure = str(error)
         connection.context = self._latest
-
-
-def _verified_chain(connection: ssl.SSLObject) -> list[bytes]:
-    """The chain that OpenSSL built during the handshake, in DER, from leaf to root."""
-    if sys.version_info >= (3, 13):
-        return connection.get_verified_chain()
-    else:
-        chain = connection._sslobj.get_verified_chain()  # type: ignore[attr-defined]
-        return [ssl.PEM_cert_to_DER_cert(certificate.public_bytes()) for certificate in chain or ()]
 
 
 def _parse_peer(chain: list[bytes]) -> _Peer:

@@ -1,7 +1,5 @@
 """The backup file: a JSON header line, the entries as gzipped JSON lines, and an HMAC-SHA256 of both."""
 
-from __future__ import annotations
-
 import gzip
 import hmac
 import io
@@ -85,7 +83,7 @@ def _check_header(path: Path, line: bytes, master_key: MasterKey) -> tuple[datet
             problem = f"{path} was created with another key ({key_id(fingerprint)})"
             raise InputError("storage.master_key_file", problem, "Add that key as the file's first line")
         return datetime.fromisoformat(header["created_at"]), master_key.keys[fingerprint]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise InputError(
             str(path), "is damaged or is not a backup", "Use a file written by `moorage delegation backup`"
         ) from None

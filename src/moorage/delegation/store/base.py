@@ -1,18 +1,14 @@
 """The interface that both storage backends implement, and operations built on it."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import random
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple, Protocol, TypeVar
+from typing import Final, NamedTuple, Protocol
 
 from moorage.delegation.errors import Unavailable
-
-T = TypeVar("T")
 
 _ATTEMPTS: Final = 12
 _PAGE: Final = 500
@@ -68,7 +64,7 @@ class Store(Protocol):
     async def commit(self, transaction: Transaction) -> bool:
         """Apply a transaction durably, or return False if an expected revision does not match."""
 
-    def snapshot(self) -> AsyncGenerator[Entry, None]:
+    def snapshot(self) -> AsyncGenerator[Entry]:
         """Yield every entry in order, as of one instant, without blocking writers."""
 
     def check_intact(self) -> None:
@@ -107,7 +103,7 @@ def key_range(prefix: str, after: str = "", *, reverse: bool = False) -> tuple[b
     return (start, marker) if reverse else (marker + b"\0", end)
 
 
-async def transact(store: Store, prepare: Callable[[Transaction], Awaitable[T]]) -> T:
+async def transact[T](store: Store, prepare: Callable[[Transaction], Awaitable[T]]) -> T:
     """Let `prepare` read and fill in a transaction, then commit it. Start again after a conflict."""
     for attempt in range(_ATTEMPTS):
         transaction = Transaction()

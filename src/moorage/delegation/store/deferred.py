@@ -4,8 +4,6 @@ Wrong settings look like an outage. So this applies only to settings that have w
 empty file in its audit directory. Otherwise a mistake could be rolled out to every node.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from collections.abc import AsyncGenerator, Awaitable, Callable
@@ -69,7 +67,7 @@ class DeferredStore:
     async def commit(self, transaction: Transaction) -> bool:
         return await self._opened().commit(transaction)
 
-    def snapshot(self) -> AsyncGenerator[Entry, None]:
+    def snapshot(self) -> AsyncGenerator[Entry]:
         return self._opened().snapshot()
 
     def check_intact(self) -> None:

@@ -1,7 +1,5 @@
 """The multi-node store, through the JSON gateway of etcd's v3 API. Reads are linearizable, which is etcd's default."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time
@@ -126,7 +124,7 @@ class EtcdStore:
         reply = await self._call("txn", {"compare": compare, "success": operations}, repeatable=not writes)
         return reply.get("succeeded") is True
 
-    async def snapshot(self) -> AsyncGenerator[Entry, None]:
+    async def snapshot(self) -> AsyncGenerator[Entry]:
         after = ""
         pinned: _Message = {}
         while True:

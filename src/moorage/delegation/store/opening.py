@@ -1,7 +1,5 @@
 """Open the configured store and check its format."""
 
-from __future__ import annotations
-
 from contextlib import AsyncExitStack
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The single-node store. Writes are group-committed in a thread; reads are quick enough for the event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sqlite3
@@ -63,7 +61,7 @@ class SqliteStore:
             raise StorageError(
                 str(path), f"cannot be opened ({error})", "Check storage.path, its permissions and the free space"
             ) from None
-        except (sqlite3.DatabaseError, UnicodeDecodeError):
+        except sqlite3.DatabaseError, UnicodeDecodeError:
             raise StorageError(str(path), "is damaged", _RESTORE) from None
 
     async def get(self, *keys: str) -> list[Entry | None]:
@@ -89,7 +87,7 @@ class SqliteStore:
             raise _unavailable("the database is closed")
         return await self._commits.submit(transaction)
 
-    async def snapshot(self) -> AsyncGenerator[Entry, None]:
+    async def snapshot(self) -> AsyncGenerator[Entry]:
         try:
             # An open cursor pins its connection to one snapshot, so it cannot share the reader's.
             with closing(_connect(self._path, _READ_LOCK_TIMEOUT)) as connection:

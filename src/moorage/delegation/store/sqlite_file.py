@@ -4,8 +4,6 @@ SQLite does not notice, and mixes the pages of both. Deleted entries then return
 there. The revision in the file itself only ever grows, so `user_version` records the one on which the -wal file builds.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 import threading

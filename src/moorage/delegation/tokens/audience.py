@@ -1,7 +1,5 @@
 """Narrow a token to some service types. An empty list of types means every service."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 

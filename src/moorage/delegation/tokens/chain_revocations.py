@@ -7,8 +7,6 @@ revoked-chain/{user id}/login/{audit id}     not a revocation: the audit ID of t
 Each key names the user, so that nobody can end the chains of another by naming their audit ID.
 """
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from moorage.delegation.access_changes import OPERATIONS, record_change

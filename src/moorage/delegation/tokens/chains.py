@@ -1,7 +1,5 @@
 """Live checks of an on-behalf-of chain, shared by exchange and validation."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The claims of a delegated access token. The same model checks their invariants at signing and at validation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Annotated, Final, Literal, Self

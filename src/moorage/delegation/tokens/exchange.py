@@ -1,7 +1,5 @@
 """On-behalf-of exchange (RFC 8693): continue a user's operation past the expiry of their token."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ A domain publishes its next key a whole rotation period before using it, so a pl
 with a key that they have not cached. The keyring is read from the store for every token, so all nodes switch together.
 """
 
-from __future__ import annotations
-
 import hashlib
 import time
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Let users end the operations that services continue on their behalf, even after their own token has expired."""
 
-from __future__ import annotations
-
 from typing import Annotated, Self
 
 from pydantic import Field, model_validator

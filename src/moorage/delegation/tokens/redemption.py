@@ -1,7 +1,5 @@
 """Redeem a grant for an access token."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from contextlib import suppress

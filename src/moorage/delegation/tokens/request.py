@@ -1,7 +1,5 @@
 """Parse the forms of the token and introspection endpoints. This runs before any lookup."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Final

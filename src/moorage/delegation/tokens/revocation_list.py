@@ -1,7 +1,5 @@
 """Serve the list that every worker of every API polls, without reading the store for each of them."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import Final

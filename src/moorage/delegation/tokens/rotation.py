@@ -1,7 +1,5 @@
 """Planned and emergency rotation of signing keys."""
 
-from __future__ import annotations
-
 import time
 import uuid
 from collections.abc import Callable

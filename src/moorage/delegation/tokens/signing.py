@@ -1,7 +1,5 @@
 """Sign access tokens and verify their signatures. `validation` adds the live checks."""
 
-from __future__ import annotations
-
 import re
 import time
 import uuid

@@ -1,7 +1,5 @@
 """Validate tokens against the store and Keystone, so that revocation takes effect immediately."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Present a token's claims in the formats that stock keystonemiddleware filters read."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime

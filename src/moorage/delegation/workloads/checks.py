@@ -1,7 +1,5 @@
 """The part of `moorage delegation check` that tests the settings for workloads."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import AsyncIterator

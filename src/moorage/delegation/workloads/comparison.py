@@ -1,7 +1,5 @@
 """Explain to a member how a token differs from a workload's grants. No signature is involved, and nothing is issued."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Keep the keys of the issuers that the operator lists. These are the only URLs that a workload login fetches."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

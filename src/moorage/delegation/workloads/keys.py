@@ -1,7 +1,5 @@
 """Load an issuer's public key, and verify a signature with it."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Final
 
@@ -53,7 +51,7 @@ def _load_ec(key: PublicKey) -> ECKey:
 
     try:
         return ECKey.import_key({"kty": "EC", "crv": key.crv, "x": key.x, "y": key.y})
-    except (JoseError, ValueError):
+    except JoseError, ValueError:
         raise ValueError("x and y must be a point on the curve P-256") from None
 
 
@@ -64,6 +62,6 @@ def is_signed_by(token: str, key: PublicKey) -> bool:
     """
     try:
         jws.deserialize_compact(token, load_key(key), registry=_REGISTRIES[key.algorithm])
-    except (JoseError, ValueError):
+    except JoseError, ValueError:
         return False
     return True

@@ -1,7 +1,5 @@
 """Log a workload in: find the grants that accept its token, and redeem the oldest one that can be used."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from dataclasses import replace

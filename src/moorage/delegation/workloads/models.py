@@ -1,7 +1,5 @@
 """A workload's name, and the description of the tokens that a grant to it accepts."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Any, Final, Literal, NamedTuple, Self
 

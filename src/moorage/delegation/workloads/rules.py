@@ -1,7 +1,5 @@
 """Pure decisions about which workloads the configuration accepts. Creation, login and validation share them."""
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from moorage.delegation.config import (

@@ -1,7 +1,5 @@
 """Read the token that a workload presents, and check its claims. Signatures are verified elsewhere."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

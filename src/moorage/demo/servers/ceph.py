@@ -1,7 +1,5 @@
 """A private Ceph cluster from Debian's packages, on loopback: one monitor, one manager and one OSD."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -3,8 +3,6 @@
 It has the schemas, indexes, limits and access rules of a new Debian installation, and no overlay.
 """
 
-from __future__ import annotations
-
 import shutil
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Run programs of another Debian suite, from a tree that is built and cached like an image."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import tempfile

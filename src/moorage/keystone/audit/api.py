@@ -1,7 +1,5 @@
 """Send the audit's requests to Keystone, with the credentials of clouds.yaml or the OS_* variables."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 
@@ -67,7 +65,7 @@ class Api(CloudSession):
         response = self._send("GET", _UNKNOWN_PROTOCOL, authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
         try:
             return list(json_of(response)["error"]["identity"]["methods"])
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             return None
 
     def shows_debug_details(self) -> bool | None:

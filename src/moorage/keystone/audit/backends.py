@@ -1,7 +1,5 @@
 """Convert the directories and identity providers of a snapshot into backends of an ExternalKeystone."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial

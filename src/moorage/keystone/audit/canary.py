@@ -1,7 +1,5 @@
 """The temporary identity provider of the header check. Nobody can log in through it, even if it is left behind."""
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Iterator, Sequence

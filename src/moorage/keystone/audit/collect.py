@@ -4,12 +4,10 @@ Keystone lists application credentials per user, and shows a trust's roles only 
 up to a limit, so that the audit of any cloud ends.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Final, TypeVar
+from typing import Final
 
 from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
@@ -66,7 +64,6 @@ _ALWAYS_UNSEEN: Final = (
 )
 
 Progress = Callable[[str], None]
-_Item = TypeVar("_Item")
 
 
 def collect(
@@ -481,7 +478,7 @@ class _Reader:
     def _remembering_failure(self, domain: str | None) -> Iterator[None]:
         try:
             yield
-        except (Unreachable, ServerFailed):
+        except Unreachable, ServerFailed:
             if domain is not None:
                 self._failed_domains.add(domain)
             raise
@@ -491,7 +488,7 @@ class _Reader:
             self.snapshot.gaps.append(Gap("limit", what, f"only {limit} of {len(ids)} were read"))
         return self._counted(what, ids[:limit])
 
-    def _counted(self, what: str, items: Sequence[_Item]) -> Iterator[_Item]:
+    def _counted[Item](self, what: str, items: Sequence[Item]) -> Iterator[Item]:
         for done, item in enumerate(items):
             if done % 25 == 0:
                 self._progress(f"reading {what} ({done + 1} of {len(items)})")
@@ -505,5 +502,5 @@ def _trust_of(credential: JsonObject) -> str:
     """
     try:
         return str(json.loads(credential["blob"])["trust_id"] or "")
-    except (LookupError, RecursionError, TypeError, ValueError):
+    except LookupError, RecursionError, TypeError, ValueError:
         return ""

@@ -1,7 +1,5 @@
 """Build the ExternalKeystone for an audited cloud. The audit's own credential is never copied."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable
 from urllib.parse import urlsplit

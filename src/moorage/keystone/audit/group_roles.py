@@ -1,7 +1,5 @@
 """Declare the existing roles of a domain's groups in its imported backend."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from moorage.core.meta import JsonObject

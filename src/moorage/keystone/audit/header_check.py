@@ -5,8 +5,6 @@ matching header. Keystone responds with 403 if it saw the header, and with 401 i
 if the login method is off, so each route is first tried while the provider is disabled, which gives 403 on an open one.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Iterator, Sequence
@@ -85,7 +83,9 @@ def header_variables(snapshot: Snapshot) -> list[str]:
 def spellings(variable: str) -> list[str]:
     """List the header names that become this variable. A proxy may strip one and pass another."""
     first, *words = variable.removeprefix("HTTP_").split("_")
-    names = [first + "".join(map(str.__add__, joins, words)) for joins in product("-_", repeat=len(words))]
+    names = [
+        first + "".join(map(str.__add__, joins, words, strict=False)) for joins in product("-_", repeat=len(words))
+    ]
     return list(dict.fromkeys([*names, names[0].lower(), names[-1].lower(), names[0].title()]))
 
 

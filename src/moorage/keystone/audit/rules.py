@@ -1,7 +1,5 @@
 """Read the rules of the mappings in a snapshot."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -1,25 +1,21 @@
 """The observed state of a Keystone. Objects keep the JSON form of its API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.importing.apache_file import Directive
 from moorage.keystone.mapping.direct_roles import DirectRole
 from moorage.openstack.audit.findings import Gap
 
-_Item = TypeVar("_Item")
-
 
 @dataclass(slots=True)
-class Collection(Generic[_Item]):
+class Collection[Item]:
     """Objects by ID. An object's absence proves something only if the list was complete."""
 
-    items: dict[str, _Item] = field(default_factory=dict)
+    items: dict[str, Item] = field(default_factory=dict)
     is_complete: bool = False
 
     def lacks(self, id: str) -> bool:

@@ -1,7 +1,5 @@
 """The result of checking one advisory, or one item of the OpenStack Security Guide."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from moorage.openstack.audit.findings import Finding, Result

@@ -1,7 +1,5 @@
 """Derive the records that a stored status lacks from its other fields."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from moorage.core.health import Check, Result

@@ -1,7 +1,5 @@
 """Choose the next step for an ExternalKeystone."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Waiting

@@ -1,7 +1,5 @@
 """Prometheus metrics of the ExternalKeystone controller."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import Key

@@ -1,7 +1,5 @@
 """Build an ExternalKeystone's conditions, status fields and events."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core import conditions

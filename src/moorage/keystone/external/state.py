@@ -1,7 +1,5 @@
 """The observed state of an ExternalKeystone."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from moorage.core.conditions import Condition

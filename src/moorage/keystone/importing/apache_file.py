@@ -1,7 +1,5 @@
 """Read the directives of an Apache file. Includes are not followed, and every conditional section counts."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple

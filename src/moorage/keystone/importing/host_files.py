@@ -1,7 +1,5 @@
 """The settings that only a cloud's files show, and not its API."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Write the lines without which an imported backend would refuse logins that the cloud accepts."""
 
-from __future__ import annotations
-
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject

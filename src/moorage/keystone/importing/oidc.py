@@ -1,7 +1,5 @@
 """Fill in an imported OIDC backend from the cloud's mod_auth_openidc settings."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.errors import InputError

@@ -3,8 +3,6 @@
 The members of metadata files get the names of the equivalent directives, so that both forms can be compared.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Replace REMOTE_USER in mapping rules with what mod_auth_openidc builds it from, so that users keep their names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any, Final

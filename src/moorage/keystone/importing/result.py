@@ -1,7 +1,5 @@
 """The manifests of one imported file, and what the user must know about them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

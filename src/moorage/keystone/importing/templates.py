@@ -1,7 +1,5 @@
 """Recognize template syntax in files that a deployment tool has not rendered yet."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Compare distinguished names, which servers spell with different letter case, spaces and escapes."""
 
-from __future__ import annotations
-
 import re
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """The address and the bind account of a directory."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

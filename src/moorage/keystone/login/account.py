@@ -1,7 +1,5 @@
 """Judge whether an account is disabled, locked or expired, from the attributes that each product uses for it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Ask Keystone for a user, their groups and their roles, as its administrator."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

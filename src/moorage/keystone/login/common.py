@@ -1,7 +1,5 @@
 """The steps that directory and single sign-on logins have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

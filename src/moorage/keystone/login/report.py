@@ -1,7 +1,5 @@
 """Format an explanation for people and for programs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

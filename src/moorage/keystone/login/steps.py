@@ -3,8 +3,6 @@
 Names, statuses and reasons appear in the JSON output, so they are stable.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

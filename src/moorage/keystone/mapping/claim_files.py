@@ -1,7 +1,5 @@
 """Read claims from JSON, YAML, `NAME: value` lines or `NAME=VALUE` arguments. Errors never include values."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

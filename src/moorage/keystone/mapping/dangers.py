@@ -1,7 +1,5 @@
 """Find the choices of a mapping rule that a claim makes without a limit. Admission and the audit share these tests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto

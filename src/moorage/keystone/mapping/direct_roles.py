@@ -3,8 +3,6 @@
 Keystone records neither who made an assignment nor a user's claims, so a rule is only ever a possible source.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,15 +4,13 @@ Tests compare the results with Keystone 30's RuleProcessor. The engine is offlin
 projects or local users exist.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 
 from moorage.core.meta import JsonObject
 
@@ -20,7 +18,7 @@ from .matching import EntryTrace, Search, Values, match_entry, unlimited_search
 from .rules import PROJECTS_JSON, sets_projects
 from .schema import projects_fault
 
-FailureKind: TypeAlias = Literal["Unmatched", "OutOfRange", "Invalid", "Unusable", "NoUser", "OtherProvider"]
+FailureKind = Literal["Unmatched", "OutOfRange", "Invalid", "Unusable", "NoUser", "OtherProvider"]
 BAD_GATEWAY: Final = 502
 """The sidecar's status when Keystone drops the connection."""
 NAME_MARKER: Final = "name"
@@ -323,7 +321,7 @@ def _listed(text: str) -> list[Any]:
         with warnings.catch_warnings():  # Python warns about invalid escapes but accepts them
             warnings.simplefilter("ignore")
             found = ast.literal_eval(text)
-    except (ValueError, SyntaxError):
+    except ValueError, SyntaxError:
         return [text]
     except (TypeError, MemoryError, RecursionError) as error:
         raise _Stop("Unusable", BAD_GATEWAY, f"{text!r} cannot be read as a list") from error

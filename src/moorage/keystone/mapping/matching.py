@@ -1,17 +1,15 @@
 """Match one remote entry of a mapping rule against a claim, as Keystone 30 does."""
 
-from __future__ import annotations
-
 import re
 import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.meta import JsonObject
 
-Values: TypeAlias = list[str]
+type Values = list[str]
 _CONDITIONS: Final = {"any_one_of": "anyOneOf", "not_any_of": "notAnyOf"}
 _FILTERS: Final = ("blacklist", "whitelist")
 
@@ -24,7 +22,7 @@ class TooSlow(Exception):
     """A regex search exceeded its time limit."""
 
 
-Search: TypeAlias = Callable[[re.Pattern[str], str], bool]
+type Search = Callable[[re.Pattern[str], str], bool]
 """Searches a value for a pattern. May raise TooSlow."""
 
 

@@ -1,7 +1,5 @@
 """Find the objects that a mapping rule names literally, and explain what happens if one does not exist."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Literal, NamedTuple
 

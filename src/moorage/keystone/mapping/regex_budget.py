@@ -3,8 +3,6 @@
 CPU time is independent of machine load. The limit uses a signal, so it works only in the main thread.
 """
 
-from __future__ import annotations
-
 import re
 import signal
 import time

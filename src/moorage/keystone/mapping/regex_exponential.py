@@ -7,8 +7,6 @@ It skips regexes with backreferences, lookarounds, conditionals, word boundaries
 quantifiers, and those beyond the size limits below. See also `regex_polynomial`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -53,7 +51,7 @@ def is_exponential(pattern: str) -> bool:
     try:
         tree = _parser.parse(pattern)
         return _Automaton(_samples(tree), int(flags)).is_exponential(tree)
-    except (_NotAnalyzable, RecursionError, re.error):
+    except _NotAnalyzable, RecursionError, re.error:
         return False
 
 
@@ -91,7 +89,7 @@ def graph(pattern: str) -> Graph | None:
         tree = _parser.parse(pattern)
         samples = _samples(tree)
         return _Automaton(samples, flags).graph(tree, samples, anywhere=not _is_anchored(tree, flags))
-    except (_NotAnalyzable, RecursionError, re.error):
+    except _NotAnalyzable, RecursionError, re.error:
         return None
 
 

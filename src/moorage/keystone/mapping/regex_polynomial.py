@@ -4,8 +4,6 @@ Each consecutive loop that can match the same text adds one degree, as does an u
 in Weber and Seidl, "On the degree of ambiguity of finite automata" (1991).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache

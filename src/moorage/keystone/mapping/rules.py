@@ -1,7 +1,5 @@
 """Convert spec.mappings to Keystone's JSON format."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from copy import deepcopy
 from typing import Any, Final, NamedTuple

@@ -3,8 +3,6 @@
 Tests compare this with Keystone's validator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Read an account by its ID."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Final

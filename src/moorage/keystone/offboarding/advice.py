@@ -1,7 +1,5 @@
 """Describe the access that outlasts offboarding, and the way back."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """List a user's credentials of every type, trusts and OAuth1 access tokens."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Decide how each kind of access is revoked. It is only suspended if nobody else can get the account's ID."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Refuse to offboard the caller, the last administrator or a service account."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from moorage.core.errors import RefusedError

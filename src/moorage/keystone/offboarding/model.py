@@ -1,7 +1,5 @@
 """A user's account and access. Only chosen fields are copied from responses, because some contain secrets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Read Keystone's lists, and record every one that is incomplete."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 

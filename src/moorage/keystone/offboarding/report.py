@@ -1,7 +1,5 @@
 """The plan and the result of offboarding, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """List a user's roles, and where each comes from."""
 
-from __future__ import annotations
-
 import shlex
 
 from moorage.core.meta import JsonObject

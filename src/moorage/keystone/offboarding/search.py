@@ -1,7 +1,5 @@
 """Find the one account that a name or an ID means, even if its directory no longer shows it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

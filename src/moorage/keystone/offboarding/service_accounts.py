@@ -1,7 +1,5 @@
 """Recognize the accounts that software logs in with. Keystone has no such flag, so this follows conventions."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.openstack.identity.administrators import service_convention

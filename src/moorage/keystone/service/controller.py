@@ -1,7 +1,5 @@
 """The Keystone controller."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Prometheus metrics of the Keystone controller. Existing dashboards depend on their names."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

@@ -1,9 +1,7 @@
 """The plans and actions of the Keystone controller. Their reprs omit manifests, which may contain secrets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from moorage.core.meta import JsonObject
 from moorage.openstack.external.rules import FeatureStep
@@ -92,7 +90,7 @@ class Warn:
     message: str
 
 
-Action: TypeAlias = (
+type Action = (
     ChildAction
     | PatchOwner
     | RotatePassword

@@ -1,7 +1,5 @@
 """RBAC rules that the Keystone controllers need for built-in resources."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.openstack.external import kinds

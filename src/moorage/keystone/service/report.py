@@ -3,8 +3,6 @@
 Conditions whose rules were not reached keep their stored value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

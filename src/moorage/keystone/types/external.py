@@ -1,6 +1,6 @@
 """The ExternalKeystone resource. Its CRD and reference are generated from these models."""
 
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from moorage.openstack.types import CABundleRef, PasswordRef, SecretRef
 from moorage.schema.kind import Kind
@@ -23,7 +23,7 @@ FEDERATION_SUFFIX: Final = "-federation"
 """Name suffix of the Secret with the web server's files."""
 
 
-AuthMethod: TypeAlias = Literal[
+AuthMethod = Literal[
     "application_credential", "ec2credential", "external", "kerberos", "mapped", "oauth1", "openid", "password",
     "saml2", "token", "totp", "x509",
 ]  # fmt: skip

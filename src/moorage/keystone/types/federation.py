@@ -1,7 +1,5 @@
 """Models of OIDC and SAML providers, mapping rules and federation groups."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Any, Final, Literal
 

@@ -3,8 +3,6 @@
 Pods that name another scheduler or have scheduling gates are skipped.
 """
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.kube.resources import PODS
 from moorage.node.api import Api

@@ -3,8 +3,6 @@
 A finalizer keeps the claim until no pod uses it and its directory has been removed.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of

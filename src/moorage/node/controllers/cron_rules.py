@@ -1,7 +1,5 @@
 """Pure CronJob decisions: when to start a Job and which old Jobs to delete."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta

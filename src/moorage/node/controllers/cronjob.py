@@ -1,7 +1,5 @@
 """The CronJob controller. Its decisions are in `cron_rules.py`."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from moorage.core.errors import InputError

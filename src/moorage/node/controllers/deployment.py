@@ -1,7 +1,5 @@
 """The Deployment controller. Its decisions are in `rollout.py`, `scaling.py` and `progress.py`."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import DEPLOYMENTS, PODS, REPLICA_SETS

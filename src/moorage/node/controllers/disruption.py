@@ -1,7 +1,5 @@
 """Maintain PodDisruptionBudget status. The embedded node never evicts pods."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The Job controller. Its decisions are in `job_rules.py`."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.kube.resources import JOBS, PODS
 from moorage.node.api import Api

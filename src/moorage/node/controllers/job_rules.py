@@ -1,7 +1,5 @@
 """Pure Job decisions: completions, parallelism, backoff, deadline, suspension and TTL."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime

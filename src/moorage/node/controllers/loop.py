@@ -1,7 +1,5 @@
 """The work queue loop shared by the node's controllers. Failed keys are retried with backoff."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

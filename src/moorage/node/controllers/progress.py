@@ -1,7 +1,5 @@
 """Compute a Deployment's status: replica counts and the conditions that `kubectl rollout status` reads."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Pure Deployment rollout decisions: RollingUpdate, Recreate and revision history."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Proportional scaling: distribute a change of `replicas` over a Deployment's ReplicaSets."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject
 from moorage.node.controllers.rollout import DESIRED, MAXIMUM, Sets, bounds, desired, observed, size
 

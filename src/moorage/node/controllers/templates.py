@@ -1,7 +1,5 @@
 """Build pods from pod templates."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 

@@ -1,7 +1,5 @@
 """Build a root filesystem from a recipe. An interrupted build resumes after its last completed stage."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -4,8 +4,6 @@ A `debian` recipe is built with mmdebstrap and uv. A `host` recipe mounts the ho
 demos.
 """
 
-from __future__ import annotations
-
 import platform
 import re
 import tomllib

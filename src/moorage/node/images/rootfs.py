@@ -1,7 +1,5 @@
 """A built image: its root filesystem and process defaults."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Mapping

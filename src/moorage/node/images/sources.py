@@ -1,7 +1,5 @@
 """Choose the apt sources of an image. The host's own sources are only read."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re
@@ -98,7 +96,7 @@ async def _host_sources() -> list[AptSource]:
 async def _ask_apt(program: str, *arguments: str) -> list[str]:
     try:
         process = await asyncio.create_subprocess_exec(program, *arguments, stdout=asyncio.subprocess.PIPE)
-    except (FileNotFoundError, PermissionError):  # the latter if PATH has a private folder
+    except FileNotFoundError, PermissionError:  # the latter if PATH has a private folder
         raise ExternalError(program, "is not installed (builds images)", "Use a Debian virtual machine") from None
 
     output, _ = await process.communicate()

@@ -1,7 +1,5 @@
 """The image cache. Lookups return at once, builds run in the background, and a file lock prevents duplicate builds."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

@@ -4,8 +4,6 @@ Each process claims a /20 by binding a guard socket to its first address. Two no
 collide, and a claim ends with its process.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 import zlib
@@ -109,7 +107,7 @@ def claim(network: IPv4Network, memory: Path, *, keep: bool = False) -> Pool:
 def _noted(network: IPv4Network, memory: Path) -> IPv4Network | None:
     try:
         noted = IPv4Network(memory.read_text().strip())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return noted if noted.subnet_of(network) and noted.num_addresses > 2 else None
 

@@ -1,7 +1,5 @@
 """ClientIP session affinity for Services."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

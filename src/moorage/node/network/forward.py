@@ -1,7 +1,5 @@
 """A TCP proxy that supports half-close. Backend changes affect only new connections."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from typing import cast
@@ -150,7 +148,7 @@ class _Client(_Side):
             try:
                 async with asyncio.timeout(_CONNECT_TIMEOUT):
                     await loop.create_connection(lambda side=side: side, host, port)  # type: ignore[misc]
-            except (OSError, TimeoutError):
+            except OSError, TimeoutError:
                 continue
             if side.transport is not None and not side.transport.is_closing():
                 return side

@@ -1,7 +1,5 @@
 """Resolve Service names through each pod's hosts file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 

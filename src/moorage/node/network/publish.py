@@ -1,7 +1,5 @@
 """Describe Services that are published on a chosen host address, and record that address on the Service."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Compute a Service's backends and Endpoints from its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 

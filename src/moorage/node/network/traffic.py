@@ -3,8 +3,6 @@
 Backends are read from the same cache as pod workers use, so a terminating pod gets no new connections.
 """
 
-from __future__ import annotations
-
 import asyncio
 import difflib
 import errno

@@ -4,8 +4,6 @@ The run's directory holds the state that survives a node restart (see `shim.py`)
 so only the supervisor keeps it, in memory.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import fcntl
@@ -161,7 +159,7 @@ def _environment(running: Running | None) -> Mapping[str, str]:
     try:
         with open(f"/proc/{running.shim}/fd/{shim.SPEC_FD}") as spec:
             found: dict[str, str] = json.load(spec)["environment"]
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return found
 
@@ -186,7 +184,7 @@ def alive(pid: int, ticks: int) -> bool:
     """Whether `pid` is still the process that started at `ticks`."""
     try:
         return shim.start_ticks(pid) == ticks
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return False
 
 

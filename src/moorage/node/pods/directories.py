@@ -3,8 +3,6 @@
 This guards against the subPath races of CVE-2017-1002101 and CVE-2021-25741.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Terminate containers: run the preStop hook, send the stop signal, then SIGKILL after the grace period."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Coroutine, Mapping

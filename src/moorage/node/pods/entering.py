@@ -4,8 +4,6 @@ Arguments: PID, start ticks, UID, GID, working directory, command. It runs under
 the standard library. Capabilities gained by joining the namespaces are dropped before the command starts.
 """
 
-from __future__ import annotations
-
 import contextlib
 import ctypes
 import fcntl
@@ -79,7 +77,7 @@ def _become(command: list[str]) -> None:
     for place in places:
         try:
             os.execv(f"{place}{command[0]}", command)  # noqa: S606 - no shell is wanted
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             continue
         except OSError as error:
             refusal = error

@@ -1,7 +1,5 @@
 """Resolve a container's environment, command and arguments as the kubelet does."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Run a command in a running container with a timeout, using the `entering.py` script."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """Services and paths shared by all pod workers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 The environment may contain secrets, so it is passed through a memfd and never written to disk.
 """
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import json

@@ -1,7 +1,5 @@
 """Stop the containers that an earlier node left running and that this node will not adopt."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,10 +1,7 @@
 """Compute the files of configMap, secret, downwardAPI and projected volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
@@ -21,7 +18,7 @@ class Content:
     mode: int
 
 
-Payload: TypeAlias = dict[str, Content]
+type Payload = dict[str, Content]
 
 PROJECTIONS = ("configMap", "secret", "downwardAPI", "projected")
 

@@ -1,7 +1,5 @@
 """Turn a container spec into a launch specification: user, mounts, command and environment."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 from collections.abc import Mapping

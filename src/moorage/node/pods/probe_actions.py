@@ -3,8 +3,6 @@
 Failures are returned, not raised. Redirects are not followed. Like the kubelet, it does not verify certificates.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ssl

@@ -1,7 +1,5 @@
 """Run a container's startup probe, then its liveness and readiness probes concurrently."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The kernel checks the UID, not capabilities, for writes to /proc/sys. Only a rea
 from a sandbox that runs as their owner.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """A container's state across restarts, including its restart backoff."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -209,6 +207,6 @@ def _log_end(folder: Path) -> str:
     try:
         path = Path(spec["log"]["path"])
         lines = path.read_bytes()[-2048:].decode(errors="replace").splitlines()[-80:]
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
     return "\n".join(line.split(" ", 3)[3] for line in lines if line.count(" ") >= 3)

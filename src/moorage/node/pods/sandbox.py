@@ -7,8 +7,6 @@ The user namespace maps the pod's UID to the host user that starts bubblewrap (s
 to the pod, and the pod has no capabilities on the host.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """A marker type for host paths in bubblewrap arguments, which the supervisor stages for the pod's user."""
 
-from __future__ import annotations
-
 
 class Source(str):
     """An absolute host path, with no symlinks that a pod could have created."""

@@ -1,7 +1,5 @@
 """Start one container, or record in its `waiting` state why it cannot start."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Mapping

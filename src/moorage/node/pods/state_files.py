@@ -1,7 +1,5 @@
 """Read and validate the JSON records that let a restarted node adopt its pods."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from datetime import datetime
@@ -57,7 +55,7 @@ def read_state(path: Path) -> JsonObject | None:
     try:
         record: JsonObject = json.loads(path.read_bytes())
         valid = all(check(record[name]) for name, check in fields.items())
-    except (FileNotFoundError, ValueError, TypeError, KeyError):
+    except FileNotFoundError, ValueError, TypeError, KeyError:
         return None
     return record if valid else None
 

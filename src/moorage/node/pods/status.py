@@ -1,7 +1,5 @@
 """Compute a pod's phase, conditions and container statuses."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal

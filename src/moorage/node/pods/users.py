@@ -8,8 +8,6 @@
 The IDs avoid the ranges of login users, subordinate IDs and systemd. See SECURITY.md.
 """
 
-from __future__ import annotations
-
 import os
 import zlib
 from ipaddress import IPv4Address

@@ -3,8 +3,6 @@
 Projected files are symlinks into `..data`, which is swapped atomically, so readers never see a mix of versions.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

@@ -3,8 +3,6 @@
 It is level-triggered: each sync considers all containers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Callable, Iterable, Mapping

@@ -3,8 +3,6 @@
 Pods and Jobs reach a database only through the connection Secret, so that Secret changes only after the check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

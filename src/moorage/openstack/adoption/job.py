@@ -1,7 +1,5 @@
 """Build the Job that checks a database, and read its report."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from functools import cache
@@ -74,7 +72,7 @@ def _describe(message: str) -> Findings | None:
     try:
         report = json.loads(message)
         changes, consent = "; ".join(report["changes"]), report["consent"]
-    except (ValueError, LookupError, TypeError):  # the output of an injected container
+    except ValueError, LookupError, TypeError:  # the output of an injected container
         return None
 
     text = printable(

@@ -1,7 +1,5 @@
 """The terms of an audit: findings, the results of its checks, and gaps in what it saw."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Let a HorizontalPodAutoscaler choose the number of API pods."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.conditions import find, from_wire

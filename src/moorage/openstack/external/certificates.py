@@ -1,7 +1,5 @@
 """Provide the certificates for TLS to the database."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

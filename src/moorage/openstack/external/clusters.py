@@ -1,7 +1,5 @@
 """Use a cache or broker that its own operator runs in the service's namespace."""
 
-from __future__ import annotations
-
 from moorage.openstack.types import Cache, NameRef
 from moorage.runtime.pipeline import Satisfied
 

@@ -1,7 +1,5 @@
 """Describe a feature by the objects that it needs, and decide its next step."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple

@@ -1,7 +1,5 @@
 """Expose a service's API through the Gateway API."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.openstack.profile import ServiceInstance

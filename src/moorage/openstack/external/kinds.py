@@ -1,7 +1,5 @@
 """The optional kinds, and the RBAC rules for them."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import ResourceType

@@ -1,7 +1,5 @@
 """Have mariadb-operator create a service's database and account."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

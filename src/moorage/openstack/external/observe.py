@@ -1,7 +1,5 @@
 """Read the objects of a service's features from the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 

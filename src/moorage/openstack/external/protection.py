@@ -1,7 +1,5 @@
 """Tell other operators to keep the data behind a child when that child is deleted."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject, ResourceType, controlled_by, key_of, ref_of, value_at
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
@@ -37,7 +35,7 @@ async def set_policy(client: Client, owner: JsonObject, kind: ResourceType, name
 async def _child(client: Client, owner: JsonObject, kind: ResourceType, name: str) -> JsonObject | None:
     try:
         child = await client.get(kind, key_of(owner)._replace(name=name))
-    except (NotFound, Forbidden):  # the feature's condition reports an API that cannot be used
+    except NotFound, Forbidden:  # the feature's condition reports an API that cannot be used
         return None
     return child if controlled_by(child, owner["metadata"]["uid"]) else None
 

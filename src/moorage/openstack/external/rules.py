@@ -1,9 +1,7 @@
 """The features that every service offers, as rules for its controller."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
-from typing import Final, Literal, Protocol, TypeVar
+from typing import Final, Literal, Protocol
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Waiting
@@ -71,10 +69,6 @@ class ServiceState(Protocol):
     def uid(self) -> str: ...
 
 
-Plan = TypeVar("Plan")
-State = TypeVar("State", bound=ServiceState)
-
-
 def common_features(
     instance: ServiceInstance, spec: ServiceSpec, account: Account | None = None
 ) -> dict[FeatureStep, Feature]:
@@ -89,7 +83,7 @@ def common_features(
     }
 
 
-def feature_rule(
+def feature_rule[Plan](
     step: FeatureStep, plan: Callable[[FeatureStep, tuple[Ensure | Remove, ...]], Plan]
 ) -> Rule[ServiceState, Plan]:
     def check(state: ServiceState) -> Satisfied | Waiting | Plan:
@@ -102,7 +96,7 @@ def feature_rule(
     return Rule(CONDITIONS[step], check, blocking=False)
 
 
-def prerequisite(
+def prerequisite[Plan, State: ServiceState](
     step: FeatureStep,
     plan: Callable[[FeatureStep, tuple[Ensure | Remove, ...]], Plan],
     applies: Callable[[State], bool],

@@ -1,7 +1,5 @@
 """Check a store of External Secrets Operator, and push Secrets to it."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Let VerticalPodAutoscalers choose the resource requests of a service's Deployments."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorage.core.conditions import find, from_wire

@@ -1,7 +1,5 @@
 """Identity API calls for groups, roles, projects and role assignments."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 from collections.abc import Collection, Iterable

@@ -4,8 +4,6 @@ A successor is an enabled user of an enabled domain, and no service account. The
 it, on an enabled scope that is at least as powerful.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

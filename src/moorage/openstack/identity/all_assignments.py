@@ -5,8 +5,6 @@ default, and the backend `dogpile.cache.pymemcache` then fails the request. A pr
 and domain is then read separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import chain
 from typing import Final

@@ -1,7 +1,5 @@
 """An asynchronous client for Keystone's Identity API v3. Failed requests raise an IdentityError."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 

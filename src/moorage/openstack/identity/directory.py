@@ -1,7 +1,5 @@
 """Identity API calls for a domain's LDAP configuration and its users."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

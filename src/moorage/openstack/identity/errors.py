@@ -1,7 +1,5 @@
 """Errors of the Identity API. Each message is one bounded line without secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 

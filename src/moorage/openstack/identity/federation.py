@@ -1,7 +1,5 @@
 """Identity API calls for identity providers, mappings and protocols. Deleting a missing object raises NotFound."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final

@@ -8,11 +8,9 @@ Keystone has two kinds of list:
   It is complete unless it has a `limit` or the cloud sets `list_limit`, and Keystone then marks it as truncated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Mapping
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import parse_qsl, urlsplit
 
 from moorage.core.meta import JsonObject
@@ -36,9 +34,9 @@ class Listing:
         return f"Keystone returned only {len(self.items)}; raise list_limit or max_db_limit in keystone.conf"
 
 
-Get: TypeAlias = Callable[[str, Mapping[str, str]], JsonObject]
-ItemsOf: TypeAlias = Callable[[JsonObject], list[JsonObject]]
-ListQueries: TypeAlias = Generator[Mapping[str, str], JsonObject, Listing]
+type Get = Callable[[str, Mapping[str, str]], JsonObject]
+type ItemsOf = Callable[[JsonObject], list[JsonObject]]
+type ListQueries = Generator[Mapping[str, str], JsonObject, Listing]
 
 
 def read_list(get: Get, path: str, collection: str, query: Mapping[str, str]) -> Listing:

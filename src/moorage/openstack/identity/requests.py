@@ -3,8 +3,6 @@
 The token is sent only to the login URL, redirects are not followed, and error messages never contain secrets.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections import Counter
 from collections.abc import Callable, Mapping
@@ -269,7 +267,7 @@ def _expiry(request: str, body: Any) -> datetime:
     try:
         end = datetime.fromisoformat(body["token"]["expires_at"])
         return end if end.tzinfo else end.replace(tzinfo=UTC)
-    except (KeyError, TypeError, ValueError, AttributeError):
+    except KeyError, TypeError, ValueError, AttributeError:
         raise InvalidResponse(request, "the response does not say when the token expires") from None
 
 

@@ -3,8 +3,6 @@
 A rejected login is not retried for a while, so that many reconciles cannot lock the account.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field

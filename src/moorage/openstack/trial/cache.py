@@ -1,7 +1,5 @@
 """Describe a service's memcached servers as a connection to test."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """The settings and secret values with which a service reaches another system, and the record of those in use."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterator, Mapping
@@ -61,7 +59,7 @@ def recorded(secret: JsonObject | None) -> Connection | None:
     values = secret_data(secret or {})
     try:
         settings = json.loads(values.pop(SETTINGS))
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return None
     return Connection(settings, values)
 

@@ -1,7 +1,5 @@
 """Describe a service's database as a connection to test."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final

@@ -5,12 +5,10 @@ copied to Secret `<service>-trial-<name>`, tested by a Job of the same name, and
 other edit, survives a restart of the operator, and covers pods that are replaced meanwhile.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from moorage.core.backoff import lockout_delay
 from moorage.core.digest import json_digest
@@ -30,7 +28,7 @@ from .job import TrialCommand, trial_job, trial_template
 from .results import Results
 from .run import Run, leftover
 
-Live: TypeAlias = Mapping[tuple[str, str], JsonObject]
+type Live = Mapping[tuple[str, str], JsonObject]
 """A service's children by (kind, name)."""
 
 TESTING: Final = "TestingConnection"

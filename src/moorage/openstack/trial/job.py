@@ -1,7 +1,5 @@
 """Build the Job of a trial. It runs where the service does, because the operator's network and libraries differ."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

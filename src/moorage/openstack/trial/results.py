@@ -4,8 +4,6 @@ The code is 0 if the declared settings pass. Otherwise its three digits are 2, t
 and that of the served ones. No signal or crash gives such a code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import IntEnum
 from itertools import product

@@ -1,7 +1,5 @@
 """Create, replace and repeat the Job of a trial, and give its results to the gate."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

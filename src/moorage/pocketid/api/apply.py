@@ -1,7 +1,5 @@
 """Apply the planned changes to an API."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

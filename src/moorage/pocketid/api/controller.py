@@ -1,7 +1,5 @@
 """The PocketIDAPI controller and its watches."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.kube.resources import SECRETS

@@ -4,8 +4,6 @@ This controller owns the permissions; the client controller grants them. Untrust
 because they could then remove permissions that others use, open it to metadata-document clients or delete it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from operator import attrgetter
 from typing import Final

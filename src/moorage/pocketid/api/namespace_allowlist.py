@@ -1,7 +1,5 @@
 """Find clients whose grants violate an API's namespace allowlist."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

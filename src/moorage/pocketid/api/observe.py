@@ -1,7 +1,5 @@
 """Observe an API. In steady state this uses the shared list, plus one request if it has a namespace allowlist."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

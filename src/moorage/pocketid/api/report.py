@@ -1,7 +1,5 @@
 """Build the status and events of a PocketIDAPI."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome

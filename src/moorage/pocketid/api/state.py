@@ -1,10 +1,7 @@
 """Observed state and plans for an API."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeAlias
 
 from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
 from moorage.pocketid.rest.models import Api, Holder, Permission, audience, nfc
@@ -49,7 +46,7 @@ class Revoke:
     client_id: str
 
 
-Plan: TypeAlias = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess | Revoke
+Plan = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess | Revoke
 
 
 @dataclass(frozen=True)

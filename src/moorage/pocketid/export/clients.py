@@ -4,8 +4,6 @@ Secrets and logos stay unmanaged. SCIM tokens are not exported: the manifest nam
 alone until that Secret exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -3,8 +3,6 @@
 The API key never appears in arguments or messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass

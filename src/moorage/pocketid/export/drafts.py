@@ -3,12 +3,10 @@
 Defaults are omitted. LDAP entries are skipped, because every directory change would show up as drift.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.pocketid.rest.models import Api, Claim, Group, Permission, User
@@ -16,7 +14,7 @@ from moorage.pocketid.types.user import ADOPT, UUID
 from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.user.retention import without_marks
 
-Refs: TypeAlias = Mapping[tuple[str, str], JsonObject]
+type Refs = Mapping[tuple[str, str], JsonObject]
 """Resource references by kind and Pocket-ID ID."""
 
 
@@ -53,7 +51,7 @@ class Owned:
     owner: str
 
 
-Drafted: TypeAlias = Draft | Undeclarable | Owned
+type Drafted = Draft | Undeclarable | Owned
 DIRECTORY: Final = Owned("the directory (LDAP)")
 
 

@@ -1,7 +1,5 @@
 """Format an export as YAML. Server-supplied names are escaped so they cannot alter comments or the terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.core.printable import printable

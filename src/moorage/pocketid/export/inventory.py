@@ -1,12 +1,10 @@
 """Read all objects from a Pocket-ID, and find those that no resource owns."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid.rest.client import PocketID
@@ -23,8 +21,6 @@ CONCURRENCY: Final = 8
 RATE_LIMIT_RETRIES: Final = 5
 MIN_WAIT: Final = 1.0
 MAX_WAIT: Final = 60.0
-T = TypeVar("T")
-S = TypeVar("S")
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +73,7 @@ async def full_inventory(remote: PocketID) -> Inventory:
     )
 
 
-async def _fetch_each(ids: Iterable[str], fetch: Callable[[str], Awaitable[S]]) -> dict[str, S]:
+async def _fetch_each[S](ids: Iterable[str], fetch: Callable[[str], Awaitable[S]]) -> dict[str, S]:
     semaphore = asyncio.Semaphore(CONCURRENCY)
 
     async def one(id: str) -> tuple[str, S] | None:
@@ -91,7 +87,7 @@ async def _fetch_each(ids: Iterable[str], fetch: Callable[[str], Awaitable[S]]) 
     return dict(item for item in found if item is not None)
 
 
-async def _with_retries(fetch: Callable[[], Awaitable[T]]) -> T:
+async def _with_retries[T](fetch: Callable[[], Awaitable[T]]) -> T:
     for _ in range(RATE_LIMIT_RETRIES):
         try:
             return await fetch()

@@ -3,11 +3,9 @@
 Objects that already have an owner, or that admission would reject, are omitted. No secrets are exported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid import SYSTEM
@@ -40,9 +38,6 @@ NOUNS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", A
 class _Identified(Protocol):
     @property
     def id(self) -> str: ...
-
-
-T = TypeVar("T", bound=_Identified)
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +104,7 @@ class _Writer:
             self.result.items.append(destination.instance[0])
             self.result.needed.append(destination.instance[1])
 
-    def write(self, kind: Kind[Any], objects: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
+    def write[T: _Identified](self, kind: Kind[Any], objects: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
         fresh = [item for item in objects if not self._is_owned(kind, item)]
         taken = self._owners.names(kind.kind, self._place.namespace)
         names = names_of({item.id: display_name(item) for item in fresh}, taken, NOUNS[kind.kind])
@@ -124,7 +119,7 @@ class _Writer:
                     written.append((item, self._manifest(kind, names[item.id], result), result))
         self._take(kind, written)
 
-    def _take(self, kind: Kind[Any], written: list[tuple[T, JsonObject, Draft]]) -> None:
+    def _take[T: _Identified](self, kind: Kind[Any], written: list[tuple[T, JsonObject, Draft]]) -> None:
         refused = self._refused(kind, [manifest for _, manifest, _ in written])
         for item, manifest, result in written:
             name = manifest["metadata"]["name"]
@@ -135,7 +130,7 @@ class _Writer:
             self.result.needed += result.needed
             self.refs[kind.kind, item.id] = {"name": name}
 
-    def _is_owned(self, kind: Kind[Any], item: T) -> bool:
+    def _is_owned[T: _Identified](self, kind: Kind[Any], item: T) -> bool:
         owner = self._owners.by_id.get((kind.kind, item.id))
         if owner is not None:
             self.result.skipped.append(_omitted(kind, item, str(owner)))

@@ -3,8 +3,6 @@
 Colliding names get a digest of the object's ID appended, so they do not depend on export order.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import unicodedata

@@ -1,7 +1,5 @@
 """The read-only operations behind `moorage pocketid`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final

@@ -1,7 +1,5 @@
 """Map objects in Pocket-ID to their resources. Only an ID in the status counts, not one in the spec."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final

@@ -1,7 +1,5 @@
 """Apply the planned changes to an instance's Kubernetes objects, and generate its keys."""
 
-from __future__ import annotations
-
 import secrets
 import string
 from dataclasses import replace
@@ -97,7 +95,7 @@ async def _set_key_finalizer(ctx: ReconcileContext, state: InstanceState, plan: 
     except NotFound:
         ctx.cache.forget(SECRETS, key, meta.get("uid", ""))
         ctx.enqueue(KIND.resource, state.instance.key)  # to report the missing key
-    except (Forbidden, Invalid):
+    except Forbidden, Invalid:
         if not plan.held:
             raise
         return replace(state, keys=replace(keys, refused=True))

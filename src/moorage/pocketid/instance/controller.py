@@ -4,8 +4,6 @@ Secrets are watched so that new keys and settings take effect immediately. Child
 outlive the instance have no owner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

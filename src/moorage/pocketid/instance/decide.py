@@ -1,9 +1,7 @@
 """Decision rules for all instances. Rules for deployed servers are in `workload/decide.py`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
-from typing import Final, TypeAlias, cast
+from typing import Final, cast
 
 from moorage.core.outcome import Done, Outcome, Waiting
 from moorage.pocketid.types.instance import KEY_TOKEN
@@ -19,7 +17,7 @@ REFUSED_POLL: Final = 60.0
 """Seconds between retries of errors that need user action. A Secret change triggers a retry immediately."""
 UNREACHABLE_POLL: Final = 5.0
 FIRST_USER_POLL: Final = 5.0
-Decision: TypeAlias = Plan | Outcome | Finalized | None
+type Decision = Plan | Outcome | Finalized | None
 
 
 def decide(state: InstanceState) -> Plan | Outcome | Finalized:

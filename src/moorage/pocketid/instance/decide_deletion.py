@@ -4,11 +4,9 @@ Deleting a namespace removes everything at once. If the instance went first, cli
 the server. Every wait is bounded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, is_terminating
@@ -26,7 +24,7 @@ GRACE: Final = 30.0
 """Seconds for a bulk deletion to reach every kind; kubectl and the namespace controller delete one kind at a time."""
 _POLL: Final = 5.0
 _SHOWN: Final = 6
-Decision: TypeAlias = Plan | Outcome | Finalized | None
+type Decision = Plan | Outcome | Finalized | None
 
 
 def wait_for_dependents(state: InstanceState) -> Decision:

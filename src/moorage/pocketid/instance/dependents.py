@@ -1,7 +1,5 @@
 """Find an instance's dependents and API key Secrets in the cache."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Check that an instance's server works, from the authenticated request that each reconcile sends."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.health import Check, Result, pending

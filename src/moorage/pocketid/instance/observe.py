@@ -1,7 +1,5 @@
 """Observe an instance. Reading the version validates its API key; listing clients proves it is an administrator's."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import datetime, timedelta
 from typing import Final

@@ -1,7 +1,5 @@
 """Build the status and events of a PocketIDInstance."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

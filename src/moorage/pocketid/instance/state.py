@@ -1,12 +1,10 @@
 """Observed state and plans for an instance. Fields that may contain keys are excluded from `repr`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import Enum
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.core.secret import SecretText
@@ -56,7 +54,7 @@ class RetainClaim:
     claim: JsonObject = field(repr=False)
 
 
-Plan: TypeAlias = CreateEncryptionKey | GenerateApiKey | WriteChild | SetKeyFinalizer | RetainClaim
+Plan = CreateEncryptionKey | GenerateApiKey | WriteChild | SetKeyFinalizer | RetainClaim
 
 
 class FailureKind(Enum):
@@ -77,9 +75,9 @@ class ProbeFailure:
     after: float = 0.0
 
 
-ProbeResult: TypeAlias = Version | ProbeFailure
+ProbeResult = Version | ProbeFailure
 
-Live: TypeAlias = Mapping[tuple[str, str], JsonObject]
+type Live = Mapping[tuple[str, str], JsonObject]
 """Objects by kind and name."""
 
 

@@ -3,12 +3,10 @@
 Creating, adopting and deleting take a lock and recheck ownership, since reconciles run concurrently (ADR 0019).
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from moorage.core.meta import JsonObject, key_of, with_finalizer
 from moorage.kube.errors import Conflict
@@ -24,11 +22,8 @@ from .observe import ExternalKind, conflict_message, failure_of, other_owners, o
 from .removal import Remover
 from .state import ExternalResourceState, PatchStatus, SetFinalizer, TakeOwnership
 
-T = TypeVar("T", bound=Identified)
-StateT = TypeVar("StateT", bound=ExternalResourceState[Any, Any])
 
-
-async def perform(
+async def perform[StateT: ExternalResourceState[Any, Any]](
     ctx: ReconcileContext,
     external: ExternalKind,
     state: StateT,
@@ -56,7 +51,7 @@ async def perform(
     return replace(done, tried=(*done.tried, plan))
 
 
-async def create_object(
+async def create_object[StateT: ExternalResourceState[Any, Any], T: Identified](
     ctx: ReconcileContext, external: ExternalKind, state: StateT, create: Callable[[], Awaitable[tuple[T, bool]]]
 ) -> StateT:
     """Create the object and keep the lock until `TakeOwnership`, so that its creator gets it.
@@ -71,7 +66,9 @@ async def create_object(
     return replace(state.with_found(item, *events), known_id=None, created=created)
 
 
-async def _claim(ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str) -> StateT:
+async def _claim[StateT: ExternalResourceState[Any, Any]](
+    ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str
+) -> StateT:
     """Record ownership, unless another reconcile deleted or claimed the object since it was found."""
     if not state.created and not _listing(ctx, external, state).matching(lambda item: item.id == id):
         return replace(state, found=None)
@@ -82,7 +79,9 @@ async def _claim(ctx: ReconcileContext, external: ExternalKind, state: StateT, i
     return replace(state, known_id=id, events=(*state.events, *events))
 
 
-async def _with_id(ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str) -> StateT:
+async def _with_id[StateT: ExternalResourceState[Any, Any]](
+    ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str
+) -> StateT:
     """Write the ID to the status. After a create, retry on conflict, because it may be the only proof of ownership."""
     patch = {"status": {external.field: id}}
     try:
@@ -95,13 +94,15 @@ async def _with_id(ctx: ReconcileContext, external: ExternalKind, state: StateT,
     return state
 
 
-def record_update(external: ExternalKind, state: StateT, listing: Listing[T], item: T, what: str) -> StateT:
+def record_update[StateT: ExternalResourceState[Any, Any], T: Identified](
+    external: ExternalKind, state: StateT, listing: Listing[T], item: T, what: str
+) -> StateT:
     listing.note(item)
     metrics.record_operation(external.kind.kind, "updated")
     return state.with_found(item, Event("Normal", f"{external.reason}Updated", f"{what} (id {item.id})"))
 
 
-async def delete_object(
+async def delete_object[StateT: ExternalResourceState[Any, Any]](
     ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str, remover: Remover
 ) -> StateT:
     """Delete the object, unless another resource now owns it."""
@@ -143,7 +144,9 @@ def _listing(ctx: ReconcileContext, external: ExternalKind, state: ExternalResou
     return external.listing(server_cache(ctx, _url(state)))
 
 
-async def _patch(ctx: ReconcileContext, kind: Kind[Any], state: StateT, patch: JsonObject, subresource: str) -> StateT:
+async def _patch[StateT: ExternalResourceState[Any, Any]](
+    ctx: ReconcileContext, kind: Kind[Any], state: StateT, patch: JsonObject, subresource: str
+) -> StateT:
     """Patch with a resourceVersion, so that a concurrent write restarts the reconcile."""
     meta = {"resourceVersion": state.resource.metadata.resource_version, **patch.get("metadata", {})}
     stored = await ctx.patch(kind.resource, state.resource.key, {**patch, "metadata": meta}, subresource=subresource)

@@ -1,10 +1,7 @@
 """Resolve a resource's PocketIDInstance once per reconcile."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
@@ -21,7 +18,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .client_factory import ClientUnavailable, InstanceInfo, build_client, instance_info
 
-Dependent: TypeAlias = PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
+type Dependent = PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,10 +4,8 @@ A declared list is exact. Without one, only the claims that the spec declared be
 administrator stay. `status.managedClaimKeys` tells the two apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.pocketid.rest.models import Claim
 from moorage.pocketid.types.user import PocketIDUser
@@ -16,7 +14,7 @@ from moorage.pocketid.types.usergroup import PocketIDUserGroup
 from .state import PatchStatus
 
 MANAGED_CLAIMS: Final = "managedClaimKeys"
-ClaimOwner: TypeAlias = PocketIDUser | PocketIDUserGroup
+type ClaimOwner = PocketIDUser | PocketIDUserGroup
 
 
 def desired_claims(resource: ClaimOwner, present: Iterable[Claim]) -> tuple[Claim, ...]:

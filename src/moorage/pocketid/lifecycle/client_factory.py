@@ -1,7 +1,5 @@
 """Build the REST client for a PocketIDInstance, and keep the in-memory cache for each server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Deletion rules shared by users, groups and APIs (ADR 0019)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorage.core.outcome import Waiting

@@ -1,7 +1,5 @@
 """Check that a client, user, group or API works: its server is up, and has it as declared."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.health import Check, Result, Verdict, pending

@@ -1,10 +1,8 @@
 """Find the Pocket-ID object of a user, group or API, and check who owns it."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, replace
-from typing import Any, Final, Generic, Literal, TypeVar
+from typing import Any, Final, Literal
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.pocketid import metrics
@@ -33,8 +31,6 @@ from .deletion import may_be_unfinished
 from .state import REFUSED_POLL, ExternalResourceState, RequestFailure
 
 _DIRECTORY: Final = ("ldap_user_update", "ldap_user_group_update")
-T = TypeVar("T", bound=Identified)
-StateT = TypeVar("StateT", bound=ExternalResourceState[Any, Any])
 
 
 def failure_of(error: PocketIDError) -> RequestFailure:
@@ -52,7 +48,7 @@ def failure_of(error: PocketIDError) -> RequestFailure:
 
 
 @dataclass(frozen=True)
-class Search(Generic[T]):
+class Search[T: Identified]:
     """How to find an object. `matches` selects the one to adopt."""
 
     listing: Listing[T]
@@ -62,7 +58,9 @@ class Search(Generic[T]):
     matches: Callable[[T], bool]
 
 
-async def find(ctx: ReconcileContext, state: StateT, search: Search[T]) -> StateT:
+async def find[StateT: ExternalResourceState[Any, Any], T: Identified](
+    ctx: ReconcileContext, state: StateT, search: Search[T]
+) -> StateT:
     """Find the object by its recorded ID, or else one to adopt.
 
     An ID missing from the shared list is fetched directly before it counts as deleted.
@@ -82,7 +80,7 @@ async def find(ctx: ReconcileContext, state: StateT, search: Search[T]) -> State
         return replace(state, lookup_failure=failure_of(error))
 
 
-async def refetch(state: StateT, search: Search[T]) -> StateT:
+async def refetch[StateT: ExternalResourceState[Any, Any], T: Identified](state: StateT, search: Search[T]) -> StateT:
     """Fetch the object before a write, because the shared list may be stale."""
     if state.found is None or state.fresh:
         return state
@@ -95,7 +93,7 @@ async def refetch(state: StateT, search: Search[T]) -> StateT:
         return replace(state, lookup_failure=failure_of(error))
 
 
-def _cached(search: Search[T], item: T) -> T:
+def _cached[T: Identified](search: Search[T], item: T) -> T:
     search.listing.note(item)
     return item
 
@@ -121,7 +119,9 @@ class ExternalKind:
     abandoning_policy: str = "Retain"
 
 
-def with_recorded_id(state: StateT, id: str | None, external: ExternalKind) -> StateT:
+def with_recorded_id[StateT: ExternalResourceState[Any, Any]](
+    state: StateT, id: str | None, external: ExternalKind
+) -> StateT:
     """Use the ID from the status. After a move it belongs to the old instance, so emit an event instead."""
     left = state.binding.previous
     if left is None:
@@ -132,7 +132,9 @@ def with_recorded_id(state: StateT, id: str | None, external: ExternalKind) -> S
     return replace(state, events=(*state.events, Event("Normal", "LeftBehind", stays)))
 
 
-def check_ownership(ctx: ReconcileContext, state: StateT, external: ExternalKind) -> StateT:
+def check_ownership[StateT: ExternalResourceState[Any, Any]](
+    ctx: ReconcileContext, state: StateT, external: ExternalKind
+) -> StateT:
     """Detect an externally deleted object, or a conflicting owner."""
     if state.lookup_failure is not None:
         return state
@@ -143,7 +145,7 @@ def check_ownership(ctx: ReconcileContext, state: StateT, external: ExternalKind
     return state if state.found is None else replace(state, conflict=conflict_message(ctx, state, external))
 
 
-async def observe_deletion(
+async def observe_deletion[StateT: ExternalResourceState[Any, Any]](
     ctx: ReconcileContext, state: StateT, search: Search[Any], external: ExternalKind, is_ours: Callable[[StateT], bool]
 ) -> StateT:
     """Find what a terminating resource must delete.

@@ -4,8 +4,6 @@ A gateway in front of Pocket-ID can answer in its place, even with its error cod
 after its resource has gone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 from typing import NamedTuple
 
@@ -30,7 +28,7 @@ class Remover(NamedTuple):
 
         try:
             await self.get(id)
-        except (NotFound, Unauthorized):  # a deleted user may have owned the API key
+        except NotFound, Unauthorized:  # a deleted user may have owned the API key
             return True
         raise _contradiction(id, "was reported as deleted")
 

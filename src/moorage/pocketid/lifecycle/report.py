@@ -1,7 +1,5 @@
 """Status, events and metrics shared by users, groups and APIs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import datetime

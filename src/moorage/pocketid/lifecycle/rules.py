@@ -1,9 +1,7 @@
 """Decision rules shared by users, groups and APIs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Final, TypeAlias, TypeVar
+from typing import Any, Final
 
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.runtime.spec import Finalized
@@ -20,19 +18,19 @@ from .state import (
 
 WRITE_NOT_APPLIED: Final = "Pocket-ID accepted the write but returns different values"
 
-StateT = TypeVar("StateT", bound=ExternalResourceState[Any, Any])
-PlanT = TypeVar("PlanT")
 
-Decision: TypeAlias = PlanT | Outcome | Finalized | None
+type Decision[PlanT] = PlanT | Outcome | Finalized | None
 """None continues with the next rule."""
-Rule: TypeAlias = Callable[[StateT], Decision[PlanT]]
+type Rule[StateT: ExternalResourceState[Any, Any], PlanT] = Callable[[StateT], Decision[PlanT]]
 
-SharedDecision: TypeAlias = Decision[SharedPlan]
-SharedRule: TypeAlias = Rule[ExternalResourceState[Any, Any], SharedPlan]
+type SharedDecision = Decision[SharedPlan]
+type SharedRule = Rule[ExternalResourceState[Any, Any], SharedPlan]
 """A rule that serves all three kinds."""
 
 
-def first_untried_plan(rules: Sequence[Rule[StateT, PlanT]], state: StateT) -> PlanT | Outcome | Finalized:
+def first_untried_plan[StateT: ExternalResourceState[Any, Any], PlanT](
+    rules: Sequence[Rule[StateT, PlanT]], state: StateT
+) -> PlanT | Outcome | Finalized:
     """Return the first untried plan, otherwise the first failure, otherwise `Done`.
 
     A failed write does not block unrelated ones. A plan that is still needed after succeeding is reported as an error

@@ -1,9 +1,7 @@
 """Observed state and plans shared by users, groups and APIs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from moorage.core.meta import Key
 from moorage.runtime.spec import Event
@@ -66,13 +64,11 @@ class Delete:
     id: str
 
 
-SharedPlan: TypeAlias = PatchStatus | SetFinalizer | TakeOwnership | Delete
-R = TypeVar("R")
-S = TypeVar("S", bound="Identified")
+SharedPlan = PatchStatus | SetFinalizer | TakeOwnership | Delete
 
 
 @dataclass(frozen=True)
-class ExternalResourceState(Generic[R, S]):
+class ExternalResourceState[R, S: "Identified"]:
     """State of one reconcile of a resource `R` that manages a Pocket-ID object `S`.
 
     Args:

@@ -1,7 +1,5 @@
 """Watches and indexes shared by the Pocket-ID controllers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any

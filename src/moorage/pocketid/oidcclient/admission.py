@@ -1,7 +1,5 @@
 """Admission checks for PocketIDOIDCClient that the CRD schema cannot express. Messages never quote key material."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Dispatch a client's plans, and record errors against the part that failed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -3,8 +3,6 @@
 Referenced Secrets and ConfigMaps are not watched; every reconcile reads them again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

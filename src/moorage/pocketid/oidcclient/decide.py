@@ -3,8 +3,6 @@
 Registration comes first. The other parts fail independently, so that a SCIM outage never delays a secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Final

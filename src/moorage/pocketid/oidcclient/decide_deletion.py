@@ -1,7 +1,5 @@
 """Decision rules for deleting a client. If its instance is gone, the client is orphaned so that deletion finishes."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Waiting

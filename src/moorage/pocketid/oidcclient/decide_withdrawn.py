@@ -3,8 +3,6 @@
 Only the part of an edit that removes access is applied. Each part fails independently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

@@ -1,7 +1,5 @@
 """Per-client metrics for secrets, rotation and groups."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final, Literal
 

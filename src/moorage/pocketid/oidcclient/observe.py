@@ -3,8 +3,6 @@
 In steady state, Pocket-ID is asked only for details that the shared list omits.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.meta import Key

@@ -1,7 +1,5 @@
 """Read the Kubernetes objects that a client references: its Secrets, APIs and public keys."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

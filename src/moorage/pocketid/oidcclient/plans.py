@@ -1,11 +1,9 @@
 """Plans for a client. Each names its part, so that a failure stops only that part. No `repr` shows a secret."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
@@ -204,7 +202,7 @@ class RecordRotation:
     part: Part = Part.SECRET
 
 
-Plan: TypeAlias = (
+Plan = (
     FetchClient
     | FindAtInstance
     | SetGroupFinalizer

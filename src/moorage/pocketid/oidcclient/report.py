@@ -1,7 +1,5 @@
 """Build the status and events of a PocketIDOIDCClient. Messages are stable and contain no part of a secret."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any, Final
 

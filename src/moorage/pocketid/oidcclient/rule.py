@@ -1,10 +1,8 @@
 """Helpers for a client's decision rules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import TypeAlias, cast
+from typing import cast
 
 from moorage.core.outcome import Failed, Outcome, Waiting
 from moorage.runtime.rules import Unknown, first_result
@@ -13,9 +11,9 @@ from moorage.runtime.spec import Finalized
 from .plans import Part, Plan
 from .state import ClientState, Fault, References
 
-Decision: TypeAlias = Plan | Outcome | Finalized | None
+type Decision = Plan | Outcome | Finalized | None
 """None continues with the next rule."""
-Rule: TypeAlias = Callable[[ClientState], Decision]
+type Rule = Callable[[ClientState], Decision]
 
 
 def cached_result(rules: Sequence[Rule], state: ClientState) -> Decision:

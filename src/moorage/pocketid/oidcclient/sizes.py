@@ -3,8 +3,6 @@
 The per-field limits alone would let one resource exceed the storage limit, and a few fill the shared client list.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 

@@ -1,12 +1,10 @@
 """The observed state of a client, including the results of writes. Secrets are wrapped in `SecretText`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
@@ -55,7 +53,7 @@ class Found:
     dirty: bool = False
 
 
-Lookup: TypeAlias = Found | Absent | Ambiguous | Unknown | None
+Lookup = Found | Absent | Ambiguous | Unknown | None
 """None if the server was not queried."""
 
 
@@ -100,7 +98,7 @@ class Fault:
     lookup: Unknown | None = None
 
 
-References: TypeAlias = Mapping[str, str | None]
+type References = Mapping[str, str | None]
 """The server ID that each declared entry stands for, now or when it last resolved. None if it never has."""
 
 

@@ -3,8 +3,6 @@
 The server silently drops unknown permissions and a public client's client access, so check its responses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -7,8 +7,6 @@
 Methods return frozen values and raise `PocketIDError`, such as `NotFound` for an unknown ID.
 """
 
-from __future__ import annotations
-
 from .apis import Apis
 from .groups import Groups
 from .oidc_clients import Clients

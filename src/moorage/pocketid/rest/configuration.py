@@ -1,16 +1,13 @@
 """REST operations on the server's settings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import Final, TypeVar
+from typing import Final
 
 from .errors import Forbidden, InvalidResponse
 from .models import Group, User
 from .requests import Call, Caller
 
 _PUBLIC: Final = "/api/application-configuration"
-T = TypeVar("T", User, Group)
 
 
 class Configuration(Caller):
@@ -31,7 +28,7 @@ class Configuration(Caller):
             self._syncs_ldap = await self._setting(call, "ldapEnabled") != "false"
         return self._syncs_ldap
 
-    async def _without_former_ldap_id(self, item: T) -> T:
+    async def _without_former_ldap_id[T: (User, Group)](self, item: T) -> T:
         """Drop the LDAP ID that a user or group keeps after LDAP is turned off, because it then protects nothing."""
         return replace(item, ldap_id="") if item.ldap_id and not await self.syncs_ldap() else item
 

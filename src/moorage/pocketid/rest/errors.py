@@ -3,8 +3,6 @@
 Messages are stable, bounded single lines that contain no secrets or request values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

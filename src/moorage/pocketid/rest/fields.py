@@ -1,7 +1,5 @@
 """Field types for Pocket-ID responses. Optional scalars that are missing, null or mistyped read as empty."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Annotated, Any, Final, TypeVar
 
@@ -18,8 +16,6 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 
 from moorage.core.secret import SecretText
-
-T = TypeVar("T")
 
 _TIME: Final[TypeAdapter[datetime]] = TypeAdapter(AwareDatetime, config=ConfigDict(defer_build=True))
 
@@ -59,6 +55,8 @@ Flag = Annotated[bool, BeforeValidator(bool), Field(default=False)]
 Count = Annotated[int, BeforeValidator(lambda value: value if type(value) is int else 0), Field(default=0)]
 Time = Annotated[datetime, BeforeValidator(time_of)]
 OptionalTime = Annotated[datetime | None, BeforeValidator(time_of), Field(default=None)]
+T = TypeVar("T")
+# pydantic ignores a default inside a `type` statement.
 Items = Annotated[tuple[T, ...], _NULL_AS_EMPTY, Field(default=())]
 Ids = Annotated[frozenset[str], _NULL_AS_EMPTY]
 ObjectIds = Annotated[frozenset[Annotated[str, BeforeValidator(_pluck_id)]] | None, Field(default=None)]

@@ -1,7 +1,5 @@
 """REST operations on user groups. Allowed clients are written only from the client side."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Estimate the memory that JSON will use, before decoding it."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 
@@ -12,7 +10,7 @@ _WIDEST: Final = re.compile(rb"[\xf0-\xf4]"), re.compile(rb"\\u[dD]")
 _WIDE: Final = re.compile(rb"[\xc4-\xef]"), re.compile(rb"\\u(?!00)")
 """The same for two bytes per character."""
 _TEXT: Final = re.compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"?', re.DOTALL)
-"""Also matches unterminated strings, to avoid backtracking. Possessive patterns are broken in Python 3.11.2."""
+"""Also matches unterminated strings, to avoid backtracking."""
 _ODD_TEXT_EXTRA: Final = 32
 """Extra bytes for a non-ASCII string."""
 _ESCAPES: Final = 1 << 19

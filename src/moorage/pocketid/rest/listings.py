@@ -3,13 +3,11 @@
 Controllers refetch an object before writing it, so a stale list costs an extra read but never causes a wrong write.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Protocol
 
 from .errors import ListTooLarge, PocketIDError, RateLimited
 
@@ -27,11 +25,8 @@ class Identified(Protocol):
     def id(self) -> str: ...
 
 
-T = TypeVar("T", bound=Identified)
-
-
 @dataclass
-class Listing(Generic[T]):
+class Listing[T: Identified]:
     """One cached list. `name_of` adds an index by name, and `merge` combines a cached item with its update."""
 
     name_of: Callable[[T], str] | None = None

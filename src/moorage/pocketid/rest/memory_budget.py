@@ -4,8 +4,6 @@ Any tenant can add servers or point to another's. A server is therefore ranked b
 among its users, so that a heavy tenant evicts only its own lists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,7 +1,5 @@
 """Immutable values returned by the REST client. Secrets are `SecretText` and are stripped from raw JSON."""
 
-from __future__ import annotations
-
 import copy
 import unicodedata
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """REST operations on OIDC clients and their secrets, groups, logos and SCIM providers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from functools import partial

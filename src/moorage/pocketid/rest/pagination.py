@@ -7,14 +7,12 @@ The server sorts by one column, and PostgreSQL orders equal values differently f
 and hides others. A list without a unique column is therefore read in further orders, until every row was seen.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import cycle, islice
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from moorage.core.secret import SecretText
 
@@ -31,7 +29,6 @@ SECONDS_LIMIT: Final = 300.0
 MAX_ATTEMPTS: Final = 3
 NO_UNIQUE_COLUMN: Final = ("createdAt", "id", "name")
 """Creation times rarely repeat. The server cannot sort by `id`, so it then uses the order in which rows are stored."""
-T = TypeVar("T", bound=Identified)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +66,7 @@ class Paged:
         )
 
 
-async def list_all(
+async def list_all[T: Identified](
     caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Callable[[str], Rows[T]] = Rows
 ) -> tuple[T, ...]:
     """Return every row once.
@@ -96,7 +93,9 @@ async def list_all(
     raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} attempts")
 
 
-async def _read(caller: Caller, listing: Paged, column: str, read: Callable[[Any], T], rows: Rows[T]) -> int | None:
+async def _read[T: Identified](
+    caller: Caller, listing: Paged, column: str, read: Callable[[Any], T], rows: Rows[T]
+) -> int | None:
     """Add the rows that are missing, and return the server's count, or None if the list changed.
 
     Restart with smaller pages if one is too large.
@@ -110,7 +109,7 @@ async def _read(caller: Caller, listing: Paged, column: str, read: Callable[[Any
             rows.clear()
 
 
-async def _read_pages(
+async def _read_pages[T: Identified](
     caller: Caller, listing: Paged, column: str, read: Callable[[Any], T], rows: Rows[T]
 ) -> int | None:
     totals: set[int] = set()

@@ -1,10 +1,8 @@
 """Parse Pocket-ID responses. A malformed one raises `InvalidResponse`, which never quotes its contents."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from pydantic import TypeAdapter, ValidationError
 
@@ -29,8 +27,6 @@ from .models import (
     User,
 )
 
-T = TypeVar("T")
-
 _CREATED_SECRET: Final = "createdSecret"  # noqa: S105 -- the name of a member
 
 
@@ -39,7 +35,7 @@ def _adapter(model: type) -> TypeAdapter[Any]:
     return TypeAdapter(model)
 
 
-def _parse(model: type[T], body: Any) -> T:
+def _parse[T](model: type[T], body: Any) -> T:
     try:
         return cast(T, _adapter(cast(type, model)).validate_python(body))
     except ValidationError as error:

@@ -4,8 +4,6 @@ The API key is sent only to the server's URL, and redirects are not followed. Re
 decoded size. Error messages never contain secrets or submitted values.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os
@@ -17,7 +15,7 @@ from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from functools import cached_property, lru_cache
 from http.cookies import CookieError, SimpleCookie
-from typing import Any, Final, Literal, TypeAlias
+from typing import Any, Final, Literal
 from urllib.parse import quote, urlencode
 
 from moorage.core import json as wire
@@ -40,9 +38,9 @@ TIMEOUT: Final = 30.0
 FIRST_USE: Final = 0.2
 """Seconds before retrying a rejected key. A static key's first use creates its user, and concurrent requests fail."""
 
-Params: TypeAlias = list[tuple[str, str]]
-Result: TypeAlias = Literal["success", "not_found", "error"]
-Observer: TypeAlias = Callable[[str, Result, float], None]
+type Params = list[tuple[str, str]]
+Result = Literal["success", "not_found", "error"]
+type Observer = Callable[[str, Result, float], None]
 """Receives each request's operation, result and duration in seconds."""
 
 
@@ -251,7 +249,7 @@ def _parse_date(text: str) -> datetime | None:
     """Parse an HTTP date. It is cached because responses within one second share it."""
     try:
         moment = parsedate_to_datetime(text)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
 

@@ -3,12 +3,10 @@
 The largest clients are truncated and later fetched individually, so one tenant cannot break the list for others.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from .errors import ListTooLarge
 from .json_size import decoded_size
@@ -21,11 +19,10 @@ MAX_READ_SIZE: Final = 4 * MAX_LIST_SIZE
 MAX_DISCARDED_SIZE: Final = 1 << 30
 """Bytes that are decoded and dropped at once, or about a million group memberships in the list of users."""
 TRUNCATED_SIZE: Final = 1 << 10
-T = TypeVar("T")
 
 
 @dataclass
-class Rows(Generic[T]):
+class Rows[T]:
     """Rows read so far. `what` names the request in errors. Without `truncate`, all rows are kept whole."""
 
     what: str

@@ -4,8 +4,6 @@ Only a user's own session can manage their keys, so key operations log in with a
 if the user is disabled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from functools import cached_property

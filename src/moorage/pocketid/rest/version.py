@@ -1,7 +1,5 @@
 """Server versions and feature detection. An unparseable version is accepted, and its responses reveal its features."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ new object carries an ownership marker, a temporary name derived from the resour
 A crash in between therefore loses nothing.
 """
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 The current owner has priority, then a trusted namespace, then the older resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final

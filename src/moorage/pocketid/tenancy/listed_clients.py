@@ -1,7 +1,5 @@
 """Resolve a group's `allowedOIDCClients`. The group and client controllers each do so, in whichever order they run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 

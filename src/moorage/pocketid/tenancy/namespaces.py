@@ -1,7 +1,5 @@
 """Decide which namespaces may use an instance or an API, and which ones it trusts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorage.core.meta import JsonObject

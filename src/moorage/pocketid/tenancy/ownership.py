@@ -5,8 +5,6 @@ instance therefore counts only if that instance is trusted, or has an administra
 status was recorded there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorage.core.meta import JsonObject, is_terminating, key_of, status_of

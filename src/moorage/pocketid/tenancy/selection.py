@@ -1,11 +1,9 @@
 """Select a resource's PocketIDInstance by label, among those in any namespace that allow it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core import conditions, names
 from moorage.core.listing import join_limited
@@ -41,7 +39,7 @@ class NotSelected:
     reason: str = "InstanceSelectionError"
 
 
-Selection: TypeAlias = Selected | NotSelected
+type Selection = Selected | NotSelected
 
 
 def select(

@@ -1,7 +1,5 @@
 """The PocketIDAPI resource."""
 
-from __future__ import annotations
-
 from typing import Annotated, Final, Literal
 
 from moorage.schema.kind import Kind

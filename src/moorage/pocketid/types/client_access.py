@@ -1,7 +1,5 @@
 """Client spec fields for groups, API access, federated identities, SCIM and logos."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from moorage.schema.model import Model, field

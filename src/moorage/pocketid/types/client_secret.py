@@ -1,7 +1,5 @@
 """Client spec fields for the credentials Secret and rotation."""
 
-from __future__ import annotations
-
 from typing import Any, Final
 
 from moorage.schema.model import Model, field

@@ -1,7 +1,5 @@
 """The status of a PocketIDOIDCClient (ADRs 0019 and 0020)."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from moorage.schema.model import Model, field

@@ -1,7 +1,5 @@
 """The PocketIDInstance resource: an external server (`external`) or a deployed one (`encryptionKey`)."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final, Literal
 
 from moorage.schema.kind import Kind

@@ -1,7 +1,5 @@
 """Instance spec fields for a deployed server."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Annotated, Any, Final, Literal
 

@@ -1,7 +1,5 @@
 """Find every Secret and ConfigMap that an instance's spec names, also in free-form fields such as `podTemplate`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 

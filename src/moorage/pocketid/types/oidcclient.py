@@ -1,7 +1,5 @@
 """The PocketIDOIDCClient resource."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Final, Literal
 
 from moorage.schema.kind import Kind

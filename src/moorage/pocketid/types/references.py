@@ -1,7 +1,5 @@
 """Constants, reference types and fields shared by the Pocket-ID resources."""
 
-from __future__ import annotations
-
 from typing import Any, Final, Literal
 
 from moorage.schema.model import Model, StoredCondition, conditions_field, field

@@ -1,7 +1,5 @@
 """The PocketIDUser resource. Login links and tokens go into Secrets, never the status."""
 
-from __future__ import annotations
-
 from typing import Any, Final, Literal
 
 from moorage.schema.kind import Kind

@@ -1,7 +1,5 @@
 """Sources of a deployed server's environment variables, as in a container's `valueFrom`."""
 
-from __future__ import annotations
-
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
 

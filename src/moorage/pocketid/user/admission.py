@@ -1,7 +1,5 @@
 """Admission checks for PocketIDUser that the CRD schema cannot express."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Apply the planned changes to a user. Login codes and tokens are written only to Secrets."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
@@ -109,7 +107,7 @@ async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[Use
 
     try:
         return await client.create_user({**state.create_body, "emailVerified": verified}), True
-    except (AlreadyExists, ServerFailed):
+    except AlreadyExists, ServerFailed:
         existing = await _find_existing(state, client, plan)
         if existing is None:
             raise

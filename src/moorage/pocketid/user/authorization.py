@@ -4,8 +4,6 @@ Untrusted namespaces cannot create administrators or adopt users. An administrat
 whoever sets a user's email address receives their login codes.
 """
 
-from __future__ import annotations
-
 from moorage.pocketid.rest.models import User
 from moorage.pocketid.tenancy.authorization import adoption_remedies, deny_if_untrusted, ownership_marker
 from moorage.pocketid.types.references import ALLOW_WEAKER

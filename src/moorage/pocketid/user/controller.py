@@ -1,7 +1,5 @@
 """The PocketIDUser controller. It watches Secrets to pick up new values and restore the ones it owns."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

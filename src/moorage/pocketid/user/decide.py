@@ -3,8 +3,6 @@
 Adopted users get no login link, because anyone who can read the Secret could then log in as them.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

@@ -4,8 +4,6 @@ Ownership comes from a recorded ID or marker, never a name. Managing keys requir
 disabled user is never enabled for that.
 """
 
-from __future__ import annotations
-
 from moorage.pocketid.lifecycle.rules import Decision, client_is_available, instance_is_ready, outcome_of
 from moorage.pocketid.lifecycle.state import PatchStatus
 from moorage.pocketid.tenancy.authorization import marker_for_uid

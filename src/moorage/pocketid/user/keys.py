@@ -1,7 +1,5 @@
 """Store API key tokens in Secrets. The server returns a token only once, so stored tokens are carried over."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Iterable, Mapping
@@ -117,7 +115,7 @@ def _read(text: str) -> tuple[str, tuple[StoredKey, ...]]:
         record = json.loads(text)
         held = [StoredKey(**{**item, "former": tuple(item.get("former") or ())}) for item in record["keys"]]
         return str(record["user"]), tuple(held)
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except ValueError, TypeError, KeyError, AttributeError:
         return "", ()
 
 

@@ -1,7 +1,5 @@
 """Observe a user and their Secrets. In steady state this needs only the shared list."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial

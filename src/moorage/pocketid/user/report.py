@@ -1,7 +1,5 @@
 """Build the status and events of a PocketIDUser. They name Secrets but never include tokens."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final

@@ -3,8 +3,6 @@
 The mark is a custom claim, because it must outlive the namespace, and only an administrator can write one.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.pocketid.rest.models import Claim, User

@@ -1,14 +1,12 @@
 """Observed state and plans for a user. Login codes and tokens are wrapped in `SecretText`."""
 
-from __future__ import annotations
-
 import re
 import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
@@ -102,9 +100,7 @@ class DeleteKey:
     id: str
 
 
-Plan: TypeAlias = (
-    SharedPlan | Create | Update | SetClaims | CreateLink | WriteData | CreateKey | WriteKeys | FindKeys | DeleteKey
-)
+Plan = SharedPlan | Create | Update | SetClaims | CreateLink | WriteData | CreateKey | WriteKeys | FindKeys | DeleteKey
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,5 @@
 """Admission checks for PocketIDUserGroup that the CRD schema cannot express."""
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Iterator
 from typing import Final

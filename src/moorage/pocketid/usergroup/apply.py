@@ -1,7 +1,5 @@
 """Apply the planned changes to a group."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The PocketIDUserGroup controller and its watches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

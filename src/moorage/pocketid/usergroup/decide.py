@@ -1,7 +1,5 @@
 """Decision rules for a group. Only the client controller writes which groups may use a client."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import Final
 

@@ -3,8 +3,6 @@
 Other missing clients are not reported, because users often keep them elsewhere.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorage.core.listing import join_limited

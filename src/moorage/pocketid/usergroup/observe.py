@@ -1,7 +1,5 @@
 """Observe a group. In steady state this uses the shared list, plus one request if it declares members."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

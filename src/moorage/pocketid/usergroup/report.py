@@ -1,7 +1,5 @@
 """Build the status and events of a PocketIDUserGroup."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Final
 

@@ -1,10 +1,7 @@
 """Observed state and plans for a group."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeAlias
 
 from moorage.pocketid.lifecycle.claims import desired_claims
 from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan
@@ -43,7 +40,7 @@ class SetMembers:
     users: frozenset[str]
 
 
-Plan: TypeAlias = SharedPlan | Create | Rename | SetClaims | SetMembers
+Plan = SharedPlan | Create | Rename | SetClaims | SetMembers
 
 
 @dataclass(frozen=True)

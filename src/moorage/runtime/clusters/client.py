@@ -1,7 +1,5 @@
 """A Kubernetes client that sends Moorage's kinds to the management cluster and all others to a target cluster."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Callable, Collection
 from contextlib import aclosing
 from typing import Any, Final
@@ -53,12 +51,12 @@ class TargetClient(Client):
         except TRANSPORT_ERRORS as error:
             raise ConnectionFailed(self.connection.server, f"cannot watch {rt.group_resource}") from error
 
-    async def watch_scope(self, selection: Scope, since: str) -> AsyncGenerator[WatchEvent, None]:
+    async def watch_scope(self, selection: Scope, since: str) -> AsyncGenerator[WatchEvent]:
         try:
             async with aclosing(super().watch_scope(selection, since)) as events:
                 async for event in events:
                     yield WatchEvent(event.type, from_target(event.object))
-        except (ConnectionFailed, Unauthorized, Forbidden, NotFound, ServerError):
+        except ConnectionFailed, Unauthorized, Forbidden, NotFound, ServerError:
             self._lost()
             raise
 
@@ -67,7 +65,7 @@ class TargetClient(Client):
             return await self._management._call(request, fence)
         try:
             response = await super()._call(self._translated(request), fence)
-        except (ConnectionFailed, Unauthorized):
+        except ConnectionFailed, Unauthorized:
             self._lost()
             raise
         if not isinstance(response, dict):

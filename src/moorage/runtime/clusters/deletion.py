@@ -1,7 +1,5 @@
 """Delete a resource's children on its target cluster, or decide to leave them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
@@ -37,7 +35,7 @@ async def sweep(ctx: ReconcileContext, owner: Ref, optional: Sequence[ResourceTy
     for rt in (*(rt for rt in ctx.cache.types if is_built_in(rt.group)), *optional):
         try:
             children = (await ctx.client.list(rt, owner.key.namespace, labels=selector)).items
-        except (NotFound, Forbidden):
+        except NotFound, Forbidden:
             if rt in optional:
                 continue
             raise

@@ -4,8 +4,6 @@ Caching per namespace lets a namespaced Role suffice on the target. After a fail
 again, so a reconcile never mistakes an unlisted object for an absent one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -3,8 +3,6 @@
 The target's garbage collector would delete an object whose owner it cannot find.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, Ref, controller_of, owner_reference, owners_of

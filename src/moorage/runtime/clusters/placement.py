@@ -1,7 +1,5 @@
 """Find the cluster that runs an object's children, and report when it is unavailable."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Reach Services and pods on a target cluster through its API server's `proxy` subresources."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -85,7 +83,7 @@ def _raise_for_proxy_error(response: Response) -> None:
         raise ConnectError("the target's API server does not proxy requests")
     try:
         body = wire.loads(response.body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     if isinstance(body, dict) and body.get("kind") == "Status" and body.get("apiVersion") == "v1":
         message = f"the target's API server answered {response.status}: {str(body.get('message'))[:_MAX_MESSAGE]}"

@@ -1,7 +1,5 @@
 """Read the Secret that registers a target cluster."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.errors import InputError

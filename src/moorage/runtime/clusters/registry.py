@@ -1,7 +1,5 @@
 """Connect to registered target clusters on demand. Nothing is watched until a resource names one."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import random

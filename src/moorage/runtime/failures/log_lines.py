@@ -1,7 +1,5 @@
 """Pick the line of a failed container's output that names the cause."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 from typing import Final

@@ -3,16 +3,14 @@
 Messages keep Kubernetes' own terms, and stay the same while the cause does, so that a retry writes no status.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.runtime.failures.log_lines import relevant_line
 
-Clean: TypeAlias = Callable[[str], str]
+type Clean = Callable[[str], str]
 """Shortens and redacts text that comes from the cluster or from a container."""
 
 SERVING: Final = ""

@@ -3,8 +3,6 @@
 Events are not cached, because a cluster has so many. They are listed for one object, and only while it is stuck.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from typing import Final

@@ -1,7 +1,5 @@
 """Read YAML and JSON manifests from files, directories and standard input. Problems raise InputError."""
 
-from __future__ import annotations
-
 import os
 import re
 import stat

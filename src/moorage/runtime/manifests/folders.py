@@ -1,7 +1,5 @@
 """List the manifest files of a folder and its subfolders."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Recognize what a GitOps folder holds besides plain resources: Kustomize and Helm files, SOPS and placeholders."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Find the line of a field in a manifest file, for messages."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from pathlib import Path
@@ -46,5 +44,5 @@ def _documents(file: str) -> list[yaml.Node]:
         return []
     try:
         return compose_all(text_of(file))
-    except (InputError, Unreadable):
+    except InputError, Unreadable:
         return []

@@ -1,7 +1,5 @@
 """Report the input that a command leaves out."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """Run defaulting, schema validation and admission on manifests without an API server."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Serve AdmissionReview requests over HTTP. Invalid requests get a 4xx Status, never a redirect."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from datetime import datetime
 

@@ -4,8 +4,6 @@ All violations are reported at once, in kube-apiserver's wording. Terminating ob
 the stored object already has does not block an update. This module sends no requests and never logs an object.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ issue their own certificates from it, and publish it as the webhooks' caBundle. 
 trusted. Conflicts between replicas are resolved by resourceVersion.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import ssl

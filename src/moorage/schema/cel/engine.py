@@ -3,8 +3,6 @@
 All variables are dynamically typed. The engine is imported on first use, because it is slow to load.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import lru_cache

@@ -4,8 +4,6 @@ Transition rules (those using `oldSelf`) run only where an old value exists. A r
 produces a warning instead of an error (ratcheting).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 

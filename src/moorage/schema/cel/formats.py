@@ -3,8 +3,6 @@
 Python extension functions cannot return optionals, so these calls are rewritten in the rule's source.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Final

@@ -3,14 +3,12 @@
 The engine has no custom types, so URL, Quantity, IP, CIDR and Semver values are maps with a `$type` key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from . import formats, lists, network, strings
 
-Row: TypeAlias = tuple[str, str, bool, Sequence[str], str, Callable[..., Any]]
+type Row = tuple[str, str, bool, Sequence[str], str, Callable[..., Any]]
 """Overload id, function name, whether it is a method, parameter types, result type, implementation."""
 
 _ROWS: Final[tuple[Row, ...]] = (*strings.ROWS, *lists.ROWS, *network.ROWS, *formats.ROWS)

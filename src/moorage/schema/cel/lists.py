@@ -1,7 +1,5 @@
 """Kubernetes' CEL list functions. A ValueError becomes an evaluation error."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any, Final
 

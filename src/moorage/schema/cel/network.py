@@ -3,19 +3,17 @@
 Values are normalized maps tagged with `$type`, so equal values compare equal.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable
 from decimal import Decimal
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from urllib.parse import parse_qs, urlsplit
 
 from moorage.core.quantity import parse_quantity
 from moorage.schema.formats import is_uri
 
-Tagged: TypeAlias = dict[str, Any]
+type Tagged = dict[str, Any]
 _SEMVER: Final = re.compile(
     r"(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(?:-([0-9A-Za-z.-]+))?(?:\+([0-9A-Za-z.-]+))?", re.ASCII
 )

@@ -1,7 +1,5 @@
 """Compile and cache the `x-kubernetes-validations` of a schema node."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """CEL string and regular expression functions. A ValueError becomes an evaluation error."""
 
-from __future__ import annotations
-
 import base64
 import re
 from typing import Any, Final

@@ -3,13 +3,10 @@
 Field numbers come from cel-spec's `checked.proto` and `syntax.proto`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
-Fields: TypeAlias = dict[int, list[int | bytes]]
+type Fields = dict[int, list[int | bytes]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +57,7 @@ class Other:
     parts: tuple[Expr, ...] = ()
 
 
-Expr: TypeAlias = Ident | Select | Call | Loop | Other
+Expr = Ident | Select | Call | Loop | Other
 
 
 def read_tree(serialized: bytes) -> Expr:

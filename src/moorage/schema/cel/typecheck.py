@@ -4,8 +4,6 @@ The engine sees objects as dynamic maps. This module reports undefined fields it
 conversions, such as `timestamp(self.since)`, so that the engine's checker learns their types.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field

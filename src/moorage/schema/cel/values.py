@@ -1,7 +1,5 @@
 """Convert objects for CEL: escape property names, coerce numbers and hide metadata that rules may not read."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any, Final

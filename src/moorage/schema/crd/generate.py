@@ -1,7 +1,5 @@
 """Generate OpenAPI schemas from models, with properties in declaration order."""
 
-from __future__ import annotations
-
 import types
 import typing
 from collections.abc import Mapping, Sequence

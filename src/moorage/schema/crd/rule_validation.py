@@ -3,8 +3,6 @@
 Messages match kube-apiserver's. Kubernetes' static cost estimate is not implemented.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Check that a CRD's schema is structural, with kube-apiserver 1.36's messages and field paths."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 

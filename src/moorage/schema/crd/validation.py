@@ -3,8 +3,6 @@
 Messages match kube-apiserver's. A CRD may have only one version, because conversion is not supported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

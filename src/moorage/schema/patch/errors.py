@@ -1,7 +1,5 @@
 """The error raised when a patch cannot be applied."""
 
-from __future__ import annotations
-
 
 class PatchError(Exception):
     """Carries the HTTP code (400 or 422), reason and message of the Status response."""

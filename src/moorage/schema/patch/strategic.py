@@ -1,7 +1,5 @@
 """Kubernetes strategic merge patch, matching kube-apiserver 1.36. Inputs are never modified."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property

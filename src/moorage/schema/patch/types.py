@@ -1,7 +1,5 @@
 """Merge semantics derived from a schema: which maps and lists are atomic, and how list items are keyed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Declared and fetched provider metadata, and its refresh under a fake clock."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Iterator

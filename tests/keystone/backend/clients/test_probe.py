@@ -1,7 +1,5 @@
 """The LDAP probe against a real slapd, and its cache."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import subprocess

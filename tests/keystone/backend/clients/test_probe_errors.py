@@ -1,7 +1,5 @@
 """DirectoryReachable messages for real OpenSSL, ldap3 and slapd failures."""
 
-from __future__ import annotations
-
 import re
 import ssl
 from collections.abc import Iterator

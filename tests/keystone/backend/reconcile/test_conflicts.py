@@ -1,7 +1,5 @@
 """If conflicting backends bypass admission, one is served, the other reports it, and both can be deleted."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

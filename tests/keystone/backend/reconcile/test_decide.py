@@ -1,7 +1,5 @@
 """The next step and the status of a backend in each state."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from pathlib import Path
 from typing import get_args

@@ -1,7 +1,5 @@
 """Late changes to a domain: a switch to Retain, a successor, or recreation."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

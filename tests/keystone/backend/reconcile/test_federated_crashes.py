@@ -1,7 +1,5 @@
 """A federated backend converges after a crash at any write to Kubernetes or Keystone."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Backend metrics and their removal."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The backend controller against a real Keystone 30."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
 from pathlib import Path

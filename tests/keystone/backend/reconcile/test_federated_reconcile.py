@@ -1,7 +1,5 @@
 """The lifecycle of a federated backend on the embedded API server, with a stub Keystone."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -3,8 +3,6 @@
 Like the operator, the tests remove the configuration first and the domain last.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import sqlite3

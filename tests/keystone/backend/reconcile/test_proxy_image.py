@@ -1,7 +1,5 @@
 """Removing the sidecar image disables a provider until it is restored. Also covers a rejected operator login."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

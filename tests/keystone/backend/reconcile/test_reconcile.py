@@ -1,7 +1,5 @@
 """The lifecycle of an LDAP backend on the embedded API server, with a stub Keystone."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import copy

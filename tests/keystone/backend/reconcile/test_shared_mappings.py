@@ -1,7 +1,5 @@
 """A mapping that a foreign protocol uses is never overwritten or deleted, even under adoption."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any

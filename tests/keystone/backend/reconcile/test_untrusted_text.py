@@ -1,7 +1,5 @@
 """Conditions and events never quote a provider, and quote Keystone only as one bounded, redacted line."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import AsyncIterator, Iterator

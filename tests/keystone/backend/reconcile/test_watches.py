@@ -1,7 +1,5 @@
 """Only relevant changes to a Keystone or its Deployments enqueue a backend."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Both controllers against a real slapd: a rejected LDAP change does not replace a working configuration."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """A backend stored under a looser CRD keeps its mounted configuration, harms no other resource and can be repaired."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Backend admission in the API server's order: defaults, schema, CEL, then the webhook."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any

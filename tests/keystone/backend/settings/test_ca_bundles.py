@@ -1,7 +1,5 @@
 """Unreadable certificates never reach a shared CA file."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The admission index finds every backend that can conflict."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

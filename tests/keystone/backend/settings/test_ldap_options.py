@@ -1,7 +1,5 @@
 """Compare the accepted option values with Keystone's own LDAP driver."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Validation and normalization of OIDC discovery documents."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

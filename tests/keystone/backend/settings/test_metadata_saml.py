@@ -1,7 +1,5 @@
 """Validation and normalization of SAML metadata."""
 
-from __future__ import annotations
-
 import time
 from datetime import UTC, datetime, timedelta
 

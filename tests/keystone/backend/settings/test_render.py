@@ -1,7 +1,5 @@
 """Golden files of rendered backends. The real oslo.config reads LDAP values back."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The generated CRD has the expected bounds, defaults, rules and columns."""
 
-from __future__ import annotations
-
 import inspect
 from typing import Any
 

@@ -51,8 +51,9 @@ def grant_filters(client: Client, arguments: argparse.Namespace, stderr: TextIO)
 
     if arguments.workload is not None:
         current = client.session.get_project_id()
-        filters["project_id"], filters["workload"] = lookup.workload(arguments.workload, arguments.project, current)
-        lookup.check_workload(filters["project_id"], filters["workload"])
+        project_id, workload = lookup.workload(arguments.workload, arguments.project, current)
+        lookup.check_workload(project_id, workload)
+        filters.update(project_id=project_id, workload=workload)
     elif arguments.project is not None:
         filters["project_id"] = lookup.for_filter(lookup.project, "--project", arguments.project)
 

@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import grpc  # type: ignore[import-untyped]
-from google.protobuf import empty_pb2, message, unknown_fields, wrappers_pb2  # type: ignore[import-untyped]
+from google.protobuf import empty_pb2, message, unknown_fields, wrappers_pb2
 
 from moorage_auth.exceptions import Unavailable
 

@@ -1,7 +1,5 @@
 """Read the variables of kolla-ansible and OpenStack-Ansible."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import PurePath
 from typing import Final

@@ -1,7 +1,5 @@
 """The settings of a deployment that an export could replace, in one form for all tools."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Recognize the files that Ansible reads in an inventory's group_vars and host_vars, and their precedence."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path, PurePath

@@ -1,7 +1,5 @@
 """Read the variables in kolla-ansible's configuration folder, and render its templates as far as they allow."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Read OpenStack-Helm's values, RHOSO's control plane, and the files in Secrets and ConfigMaps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Read the files of an OIDCMetadataDir. Errors never quote them, because they contain client secrets."""
 
-from __future__ import annotations
-
 import json
 import os
 import re
@@ -45,7 +43,7 @@ def document_in(deployment: Deployment, source: Source) -> JsonObject:
     text = re.sub(r'("client_secret"\s*:\s*)(\{\{[\w\s|]*\}\})', r'\1"\2"', source.text)
     try:
         document = json.loads(text.strip() or "{}")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         document = None
 
     if isinstance(document, dict):

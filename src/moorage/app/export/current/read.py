@@ -1,7 +1,5 @@
 """Build a `Deployment` from the paths of `--current`."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Resolve plain references to Ansible variables. Jinja never runs, and any other expression stays as it is."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

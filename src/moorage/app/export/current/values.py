@@ -1,7 +1,5 @@
 """Look into a deployment's YAML files, and name the file and field of anything with an unexpected type."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,7 +1,5 @@
 """The files of LDAP domains."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import PurePath
 from typing import Final

@@ -1,7 +1,5 @@
 """Tell an export's own files from the operator's, in a folder that they share."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The steps that put new domains and providers on Horizon's login page."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path

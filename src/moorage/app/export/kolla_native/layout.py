@@ -1,7 +1,5 @@
 """Join the parts of the layout, and add the steps that they share."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Report the settings that globals.d could override, because the export could not read them."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The settings of Keystone and Apache that all OIDC providers of a kolla-ansible cloud share."""
 
-from __future__ import annotations
-
 from pathlib import PurePath
 from typing import Final
 

@@ -1,7 +1,5 @@
 """The files and variables of Cinder backends."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

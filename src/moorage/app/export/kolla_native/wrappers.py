@@ -1,7 +1,5 @@
 """Refuse the folders of Kayobe and OSISM, which run kolla-ansible but keep its configuration in their own way."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Final

@@ -1,7 +1,5 @@
 """Inspect a directory and write its backend, with a report of what was found and what is left to do."""
 
-from __future__ import annotations
-
 from moorage.app.starters.parents import Destination
 from moorage.app.starters.result import Inspected, lint_warnings, printable_errors
 from moorage.core.printable import printable

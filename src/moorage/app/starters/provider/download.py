@@ -1,7 +1,5 @@
 """Download a provider's document as the operator will: without redirects or a proxy, and with only the given CAs."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Check the options of `moorage init oidc --issuer` and `moorage init saml --metadata`."""
 
-from __future__ import annotations
-
 import getpass
 import sys
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Write the mapping rules and roles of a new OIDC or SAML backend."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorage.app.starters.blocks import Grant, group_entry, indented

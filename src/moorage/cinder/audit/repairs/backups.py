@@ -1,7 +1,5 @@
 """Advise a restore only from a backup whose data was seen."""
 
-from __future__ import annotations
-
 from moorage.cinder.audit.snapshot import Snapshot
 from moorage.cinder.audit.volume import Volume
 from moorage.core.listing import join_limited

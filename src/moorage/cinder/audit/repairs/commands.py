@@ -1,7 +1,5 @@
 """Build the shell commands of repairs. Names from the cloud stay text."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from typing import Final

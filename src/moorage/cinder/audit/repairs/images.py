@@ -1,7 +1,5 @@
 """Repair a difference between the database and the storage."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -4,8 +4,6 @@ Ceph copies between two pools under the image's own name. For any other move, Ci
 image, swaps the two records, and deletes the one that now names the source. It changes the source only after the copy.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.audit.facts import Facts, facts_of

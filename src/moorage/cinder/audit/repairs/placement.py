@@ -1,7 +1,5 @@
 """Repair the reason why no pool takes a new volume."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.cinder.audit.extra_specs import BACKEND_NAME_KEYS

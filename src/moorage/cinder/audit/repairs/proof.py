@@ -1,11 +1,9 @@
 """The conditions of repairs. Each raises Unproven with the advice that takes the place of the commands."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Sequence
 from functools import wraps
-from typing import Final, ParamSpec
+from typing import Final
 
 from moorage.cinder.audit.facts import Facts, Presence, was_interrupted
 from moorage.cinder.audit.images import Image
@@ -16,8 +14,6 @@ from moorage.openstack.audit.findings import Repair
 
 from .commands import cloud_option
 
-P = ParamSpec("P")
-
 ASK_FOR_STORAGE: Final = "The storage was not checked. `moorage cinder audit --compare-storage` prints each repair"
 
 
@@ -25,7 +21,7 @@ class Unproven(Exception):
     """The facts do not prove a repair safe."""
 
 
-def or_what_is_unknown(derive: Callable[P, Repair]) -> Callable[P, Repair]:
+def or_what_is_unknown[**P](derive: Callable[P, Repair]) -> Callable[P, Repair]:
     @wraps(derive)
     def derive_or_explain(*args: P.args, **kwargs: P.kwargs) -> Repair:
         try:

@@ -1,7 +1,5 @@
 """Repair a service, or the volumes that name one which no longer exists."""
 
-from __future__ import annotations
-
 import shlex
 
 from moorage.cinder.audit.facts import facts_of

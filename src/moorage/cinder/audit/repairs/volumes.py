@@ -1,7 +1,5 @@
 """Repair a volume that has failed, or is stuck in an operation other than a move."""
 
-from __future__ import annotations
-
 from moorage.cinder.audit.facts import Facts, Presence, facts_of
 from moorage.cinder.audit.findings import Action
 from moorage.cinder.audit.snapshot import Snapshot

@@ -1,7 +1,5 @@
 """Recognize a declared image that has not passed its trial. The db-sync Job records the last one that did."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final

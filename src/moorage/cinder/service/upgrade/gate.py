@@ -3,8 +3,6 @@
 A service that has been down since before the rollout is replaced but not awaited, so broken storage stalls no upgrade.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Decide which releases a Cinder may be given. The image's trial then checks the schema and service versions."""
 
-from __future__ import annotations
-
 from moorage.cinder.types.service import Cinder
 from moorage.openstack.releases import DOWNGRADE, FORCE_TAG, upgrade_fault
 

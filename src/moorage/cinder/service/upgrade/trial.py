@@ -1,7 +1,5 @@
 """Test a new image in a Job, against the drivers in use, the scheduler's plugins, our patches and the database."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

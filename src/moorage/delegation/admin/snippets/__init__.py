@@ -4,8 +4,6 @@ A template consists of parts, each of which starts with a line `### TARGET: DESC
 template includes that of the chosen route as `$accept_tokens`, or as `$accept_options` to continue its current part.
 """
 
-from __future__ import annotations
-
 import re
 import secrets
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """How OpenStack services differ: their catalog types, their files, and whether they can load the filter."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Judge a snapshot. A check reports an object as missing only if the snapshot proves it."""
 
-from __future__ import annotations
-
 from moorage.keystone.audit.findings import KINDS
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.audit.verdicts import CheckVerdict

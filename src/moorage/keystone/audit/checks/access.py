@@ -1,7 +1,5 @@
 """Check role assignments, trusts and application credentials."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find mapping rules that lead to the admin role. By default, that role on any project administers the whole cloud."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.keystone.audit import findings

@@ -1,7 +1,5 @@
 """Find the roles and credentials that federated users keep, whatever their identity provider says about them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple

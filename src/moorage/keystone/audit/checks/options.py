@@ -1,7 +1,5 @@
 """Find the options of keystone.conf that turn a protection off, including those that undo an advisory's fix."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Final

@@ -1,7 +1,5 @@
 """Read and build `status.accepted`, the record of the settings in effect."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from pydantic import ValidationError

@@ -3,8 +3,6 @@
 An approval names Secrets by their versions, so that it reveals nothing about a password. It covers no later version.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Everything comes from the status and those files. So this also works after a res
 backend used to name were deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 

@@ -1,7 +1,5 @@
 """Replace some of a provider's inputs with the values in its files in effect."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 from dataclasses import replace

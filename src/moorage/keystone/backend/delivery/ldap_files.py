@@ -1,7 +1,5 @@
 """Recover an LDAP backend's previous settings from the files that the Keystone Deployment mounts."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
@@ -35,7 +33,7 @@ def mounted_config(domain: str, mounted: Data, desired: Data) -> MountedConfig |
         options = read_ini(b"".join(lines).decode())["ldap"]
         ldap = _spec(options, has_ca=ca is not None)
         credentials = BindCredentials(options["user"], options["password"])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return None
     lines += [line for line in desired[key].splitlines(keepends=True) if line.startswith(b"#")]
     extra = {name: value for name, value in options.items() if name not in OWNED}

@@ -1,7 +1,5 @@
 """How a backend's settings reach Keystone, and how far its files have got."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

@@ -1,7 +1,5 @@
 """Read a backend's Secrets and its files in effect from the caches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final

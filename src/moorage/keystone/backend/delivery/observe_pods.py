@@ -4,8 +4,6 @@ A Deployment counts as rolled out as soon as its last old pod is terminating. Th
 kube-proxy has dropped its endpoint, and refuses the users of a backend that it does not have.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Final
 

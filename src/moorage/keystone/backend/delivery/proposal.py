@@ -1,7 +1,5 @@
 """Settings that a backend's controller hands to its Keystone's controller, and their form in the status."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Find one backend's share of the CA file that all OIDC backends of a Keystone are served with."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.core.meta import status_of, text_at

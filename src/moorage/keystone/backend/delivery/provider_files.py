@@ -1,7 +1,5 @@
 """Find a federated backend's files in the Secret that a Keystone mounts or an ExternalKeystone publishes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

@@ -7,8 +7,6 @@ used until the first response. Expired metadata is refused, but only the process
 storing that in the mounted file would change the file with every download.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime

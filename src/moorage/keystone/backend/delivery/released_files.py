@@ -4,8 +4,6 @@ An annotation of the Secret has each such backend's last spec, because the web s
 it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Final

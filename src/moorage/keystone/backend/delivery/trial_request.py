@@ -3,10 +3,8 @@
 It also has the tested files, so the results survive a restart and never apply to other files.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import Final, TypeVar
+from typing import Final
 
 from pydantic import BaseModel, ValidationError
 
@@ -21,8 +19,6 @@ REQUEST: Final = "request.json"
 RESULT: Final = "result.json"
 ROLES: Final = ("new", "served")
 """The prefixes of the tested files' data keys."""
-
-_Part = TypeVar("_Part", bound=BaseModel)
 
 
 class TrialRequest(BaseModel, frozen=True):
@@ -73,7 +69,7 @@ def open_request(secret: JsonObject) -> TrialRequest | None:
     return request
 
 
-def _read(secret: JsonObject, name: str, model: type[_Part]) -> _Part | None:
+def _read[Part: BaseModel](secret: JsonObject, name: str, model: type[Part]) -> Part | None:
     try:
         return model.model_validate_json(secret_bytes(secret, name))
     except ValidationError:

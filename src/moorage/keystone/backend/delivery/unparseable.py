@@ -1,7 +1,5 @@
 """Read what other resources need to know about a backend, even if its stored form cannot be parsed."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Final
 

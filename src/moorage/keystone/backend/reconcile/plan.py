@@ -1,10 +1,7 @@
 """The steps that change a backend's objects in Keystone, and those for its domain."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 
 class Plan:
@@ -55,7 +52,7 @@ class RequestTrial(Plan):
     """Write the Secret that asks the Keystone's controller to test an LDAP edit in a Job."""
 
 
-DomainPlan: TypeAlias = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
+DomainPlan = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
 
 
 @dataclass(frozen=True, slots=True)

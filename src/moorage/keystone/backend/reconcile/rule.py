@@ -1,21 +1,18 @@
 """Types and polling intervals shared by a backend's rules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final, TypeAlias, cast
+from typing import Final, cast
 
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
 from .plan import Failure, Plan
-from .state import State
 
-RuleResult: TypeAlias = Plan | Outcome | Finalized | None
+type RuleResult = Plan | Outcome | Finalized | None
 """A plan, an outcome, or None to defer to the next rule."""
-Rule: TypeAlias = Callable[[State], RuleResult]
-Rules: TypeAlias = Sequence[Rule[State]]
+type Rule[State] = Callable[[State], RuleResult]
+type Rules[State] = Sequence[Rule[State]]
 
 
 POLL: Final = 15.0
@@ -25,7 +22,7 @@ OBJECT_POLL: Final = 30.0
 HEALTHY_POLL: Final = 120.0
 
 
-def evaluate(rules: Rules[State], state: State) -> RuleResult:
+def evaluate[State](rules: Rules[State], state: State) -> RuleResult:
     """Call `first_result` with a declared type, because mypy cannot infer the union."""
     return cast("RuleResult", first_result(rules, state))
 

@@ -1,13 +1,11 @@
 """The observed state of a backend."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, ClassVar, Final, TypeVar
+from typing import TYPE_CHECKING, ClassVar, Final
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
@@ -289,9 +287,6 @@ class BackendState(ABC):
 
     def events_with(self, *events: Event) -> tuple[Event, ...]:
         return (*self.events, *events)
-
-
-State = TypeVar("State", bound=BackendState)
 
 
 def domain_id_of(uid: str) -> str:

@@ -1,7 +1,5 @@
 """Read the inputs of the settings that the gate tests."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.meta import JsonObject

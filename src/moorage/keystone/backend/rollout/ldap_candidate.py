@@ -1,7 +1,5 @@
 """Work out whether an LDAP backend's declared settings are new to Keystone, and what they replace."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import datetime
 

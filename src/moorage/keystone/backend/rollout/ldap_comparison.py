@@ -1,7 +1,5 @@
 """Turn the tests of an LDAP edit into the inputs of `core.gate`. The probe goes first, and a Job may overrule it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

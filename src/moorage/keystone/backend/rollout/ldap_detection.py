@@ -3,8 +3,6 @@
 The file is rendered from the status, so it stays the same after a restart or during an outage.
 """
 
-from __future__ import annotations
-
 from moorage.keystone.backend.clients.ldap.result import ProbeResult
 from moorage.keystone.backend.settings.ldap.disabled_accounts import uses_enabled_defaults
 from moorage.keystone.types.backend import DisabledAccounts, KeystoneIdentityBackend

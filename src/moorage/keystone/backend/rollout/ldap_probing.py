@@ -1,7 +1,5 @@
 """Run a backend's directory probes through the scheduler."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field, replace
 from functools import partial

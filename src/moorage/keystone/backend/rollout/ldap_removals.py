@@ -4,8 +4,6 @@ Each part in turn is added to the settings in effect, and takes the place of the
 and rolled out like any edit. Once `status.accepted` has it or its test has failed, the declared settings return.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

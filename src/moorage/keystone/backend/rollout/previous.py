@@ -3,8 +3,6 @@
 An OIDC or SAML backend keeps as much of the edit as is safe, so that a fault delays no removal of access.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product

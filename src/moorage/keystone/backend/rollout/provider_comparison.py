@@ -1,7 +1,5 @@
 """Turn the probes of an OIDC or SAML edit into the inputs of `core.gate`, and its decisions into a hold."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """Report which of a held edit's removals of access are not in effect."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from typing import Final

@@ -3,8 +3,6 @@
 Reverting an edit that added a line omits that line. Only for a short time is that more likely than a bad merge.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Final

@@ -1,7 +1,5 @@
 """Read what a backend's manifest and status say about taking objects over and handing them back."""
 
-from __future__ import annotations
-
 from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, RECLAIM, KeystoneIdentityBackend, OnDelete
 
 

@@ -1,7 +1,5 @@
 """Derive a backend's declared role assignments from its spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

@@ -5,8 +5,6 @@ unreadable, so each certificate is parsed and re-encoded before it is added. cry
 blocks: it skips a last block that was cut short, and refuses a whole bundle for one bad certificate or blank line.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re
@@ -95,7 +93,7 @@ def _is_well_formed(content: bytes) -> bool:
             lasts = found.not_valid_before_utc < found.not_valid_after_utc
             extended = found.version is x509.Version.v3 or not len(found.extensions)
             numbered = found.serial_number >= 0
-    except (ValueError, UnsupportedAlgorithm, x509.InvalidVersion, x509.DuplicateExtension):
+    except ValueError, UnsupportedAlgorithm, x509.InvalidVersion, x509.DuplicateExtension:
         return False
     rest = content[content.index(signed) + len(signed) :]
     agrees = rest[: 2 + rest[1]] in signed  # the outer and inner signature algorithms match
@@ -109,7 +107,7 @@ def _certificate(block: bytes, number: int) -> bytes:
     try:
         content = base64.b64decode(b"".join(block.split()), validate=True)
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=content)
-    except (binascii.Error, ssl.SSLError, ValueError):
+    except binascii.Error, ssl.SSLError, ValueError:
         raise UnusableBundle(
             f"certificate {number} of the bundle cannot be read: replace it with a complete PEM certificate"
         ) from None

@@ -1,7 +1,5 @@
 """Why a backend's change is held back, and the outcome that reports it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Final
 

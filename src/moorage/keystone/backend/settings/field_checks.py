@@ -1,7 +1,5 @@
 """Admission checks shared by all backend types."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Admission rules for `spec.groups`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

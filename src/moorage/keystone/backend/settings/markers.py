@@ -3,8 +3,6 @@
 An identity provider's marker ends its description. A domain's is a tag, and also covers its LDAP configuration.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 

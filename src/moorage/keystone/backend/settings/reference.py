@@ -1,7 +1,5 @@
 """Identify the Keystone of a stored backend. A Keystone and an ExternalKeystone may have the same name."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of, text_at

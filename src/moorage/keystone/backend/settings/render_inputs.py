@@ -1,11 +1,9 @@
 """The inputs for rendering a backend besides its spec: Secrets, provider metadata and the public URL."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from moorage.core.edits import HeldChange
@@ -17,7 +15,7 @@ HOST_DIRECTORY: Final = "/etc/keystone/moorage-federation"
 """Default directory of the web server's files on the hosts of an ExternalKeystone."""
 STAND_IN: Final = "moorage-plan-stand-in"
 """Replaces a credential that a plan lacks. No probe sends it, because a failed login could lock the account."""
-Data: TypeAlias = Mapping[str, bytes]
+type Data = Mapping[str, bytes]
 
 
 class Fault(NamedTuple):

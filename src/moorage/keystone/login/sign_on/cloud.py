@@ -1,7 +1,5 @@
 """Ask Keystone for a provider's mapping, and for the objects that a mapped login refers to. Nothing is written."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from urllib.parse import quote
 

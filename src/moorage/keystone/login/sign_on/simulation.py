@@ -1,7 +1,5 @@
 """Evaluate the mapping that Keystone has, which differs from the declared one during a hold or after a manual edit."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, Final

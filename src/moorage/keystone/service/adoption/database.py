@@ -1,7 +1,5 @@
 """Check a database that is new to this Keystone before anything writes to it (ADR 0025)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.conditions import find

@@ -1,7 +1,5 @@
 """Take over the children that the C5C3 keystone-operator created for the same Keystone, without an outage."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

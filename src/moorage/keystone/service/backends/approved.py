@@ -1,10 +1,8 @@
 """Deliver each backend's approved settings, or keep its files in effect if those cannot be rolled out."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from moorage.core.edits import HeldChange
 from moorage.keystone.backend.delivery.approval import inputs_of, ldap_proposal, provider_proposal, settings_in
@@ -20,7 +18,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .attached import AttachedBackend, ExcludedBackend
 
-Exclusions: TypeAlias = Callable[[Sequence[AttachedBackend]], Iterable[ExcludedBackend]]
+type Exclusions = Callable[[Sequence[AttachedBackend]], Iterable[ExcludedBackend]]
 """Projects backends together, and returns those that are left out."""
 _NOT_APPROVED: Final = HeldChange(INPUT_PENDING, "", "the change has not passed its test against the provider")
 

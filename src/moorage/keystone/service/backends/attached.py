@@ -3,8 +3,6 @@
 An active backend takes priority over a new one, and otherwise the older one wins. See `backend.precedence`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 A GitOps health check sees one object at a time, so the Keystone's own status must have the difference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Run the Jobs that backends ask for to test their LDAP edits, and store the results. The backends judge them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

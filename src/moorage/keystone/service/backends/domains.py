@@ -3,8 +3,6 @@
 An invalid backend never affects the others, and the input order does not matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final

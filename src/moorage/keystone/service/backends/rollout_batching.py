@@ -7,8 +7,6 @@ A deleted backend gets a few seconds to disable its provider. Otherwise, removin
 first to a sidecar that denies everything, then to none.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Final
 

@@ -4,8 +4,6 @@ An LDAP backend is rebuilt from its mounted files. Federated backends share one 
 rendered without every spec, so all of it stays as mounted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Check extraConfig against `catalogue.json`, the options of each Keystone release and its oslo libraries."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Render keystone.conf and its companion files. They contain no secrets."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final

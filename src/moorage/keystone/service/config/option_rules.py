@@ -1,7 +1,5 @@
 """Admission rules for the values of a Keystone's free-form options: extraConfig, plugins and middleware."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """Load our memcached backend into Keystone's workers and Jobs. It ships in the ConfigMap, so any image works."""
 
-from __future__ import annotations
-
 from importlib.resources import files
 from typing import Final
 

@@ -3,8 +3,6 @@
 Such a pod revokes tokens in another cache, or in none. The workers see the pause as a file in a volume.
 """
 
-from __future__ import annotations
-
 from moorage.core.outcome import Waiting
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.service.plan import Plan

@@ -4,8 +4,6 @@ Its Service sends each connection to any replica, and Keystone revokes a token o
 no such check, because its entries only expire.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

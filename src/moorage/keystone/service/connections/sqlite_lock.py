@@ -5,8 +5,6 @@ once with "database is locked", and Keystone drops the connection. A transaction
 Neither Keystone nor oslo.db has an option for this.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject

@@ -1,7 +1,5 @@
 """Keep a Keystone on its working database and cache until changed settings have passed their trial."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.edits import HeldChange, combined

@@ -3,8 +3,6 @@
 Apache's modules therefore keep the values apart in another way, and a script joins those that are safe.
 """
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Iterator, Sequence
 from importlib.resources import files as package_files

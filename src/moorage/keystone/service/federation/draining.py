@@ -1,7 +1,5 @@
 """preStop hooks for federated pods: Apache finishes its requests first, then uWSGI stops."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.keystone.types.service import KeystoneSpec

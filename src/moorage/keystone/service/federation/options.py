@@ -1,7 +1,5 @@
 """The values that single sign-on needs in Keystone's own configuration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

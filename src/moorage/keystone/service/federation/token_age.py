@@ -1,7 +1,5 @@
 """Refuse a bearer token that was issued too long ago. Apache's expressions cannot compare times, but mod_lua can."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

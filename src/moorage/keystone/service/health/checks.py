@@ -1,7 +1,5 @@
 """Find out whether a Keystone works: as its administrator through the Service, and anonymously at its public URL."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import replace
@@ -93,7 +91,7 @@ async def _database_responds(ctx: ReconcileContext, url: str) -> bool:
     """
     try:
         return (await ctx.workloads.get(url, TIMEOUT)).status < 500
-    except (TimeoutError, HttpError, OSError):
+    except TimeoutError, HttpError, OSError:
         return False
 
 
@@ -291,7 +289,7 @@ async def _list_domains(identity: Identity, settled_at: datetime) -> None:
 
     try:
         await attempt()
-    except (NotConnected, ServerFailed):
+    except NotConnected, ServerFailed:
         await asyncio.sleep(_ENDPOINT_DELAY)
         await attempt()
 

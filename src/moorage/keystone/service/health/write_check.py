@@ -4,8 +4,6 @@ The probe revokes a role from a group that does not exist. Keystone sends the DE
 assignment first. It matches no row, so Keystone responds with 404, unless a read-only server refuses the statement.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -73,7 +71,7 @@ async def _try_write(identity: Identity) -> Result:
 
             await identity.domain_named("Default")
             return Result.FAILED
-    except (TimeoutError, IdentityError):
+    except TimeoutError, IdentityError:
         return Result.UNTESTABLE
 
 
@@ -90,7 +88,7 @@ async def _write_succeeds(identity: Identity) -> bool:
         return True
     except NotConnected:
         raise
-    except (ServerFailed, Unreachable):  # Keystone drops the connection on a database error
+    except ServerFailed, Unreachable:  # Keystone drops the connection on a database error
         return False
 
     return True

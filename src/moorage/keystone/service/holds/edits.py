@@ -1,7 +1,5 @@
 """Find the edits of a Keystone that give users or groups new IDs, or strand their data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Describe the change that a running Keystone holds back. Its backends report their own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorage.core.conditions import Condition, find

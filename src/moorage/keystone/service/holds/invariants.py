@@ -1,7 +1,5 @@
 """The rules that a reconcile relies on, checked both at admission and during the reconcile."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.keystone.types.service import Keystone, KeystoneSpec

@@ -1,7 +1,5 @@
 """Keep the served value of a probed setting while it works and the declared one does not."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.digest import json_digest

@@ -1,7 +1,5 @@
 """The settings of a Keystone that the operator probes before an edit of them rolls out. `probe_gate` decides."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple

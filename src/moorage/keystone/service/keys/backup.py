@@ -3,8 +3,6 @@
 The path ends with the UID of the repository's Secret. Rotations keep it, while new keys get a new Secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

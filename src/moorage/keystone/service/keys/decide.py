@@ -7,8 +7,6 @@ Each kubelet refreshes a mounted Secret in its own time, so a rotation and its J
 reached every pod. Pods are then at most one rotation apart, and each has the primary key of any other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime

@@ -4,8 +4,6 @@ A Secret that was pruned by mistake can be restored, but not once new keys are i
 keys meanwhile. Forcing the hold is the request for new ones.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.digest import json_digest

@@ -5,8 +5,6 @@ the others only decrypt. A rotation promotes the staged key, adds a new one and 
 is always kept.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re
@@ -72,7 +70,7 @@ def _is_key(text: str) -> bool:
         return False
     try:
         return len(base64.b64decode(text, altchars=b"-_", validate=True)) == 32
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Keep the children that cannot be recreated when a Keystone is deleted: its embedded database and its keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ A password Secret that External Secrets Operator manages would be overwritten fr
 pushed to the store, and comes back from there. Any other Secret is changed in place. Bootstrap then sets the password.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Build the manifests of a Keystone's children, except for the content-hashed bundles."""
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from moorage.core.meta import JsonObject

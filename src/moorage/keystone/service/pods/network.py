@@ -1,7 +1,5 @@
 """Determine the ports that a Keystone's NetworkPolicy must allow."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A Deployment counts as rolled out as soon as its last old pod is terminating. Th
 every kube-proxy has dropped its endpoint, and then finishes its requests.
 """
 
-from __future__ import annotations
-
 from moorage.core import cron
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText

@@ -3,8 +3,6 @@
 No shell interprets text from the resource, and no argument contains a secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Refuse an image whose release cannot use the database."""
 
-from __future__ import annotations
-
 from moorage.core.meta import text_at
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack.releases import DOWNGRADE, FORCE_TAG, major_of_tag, tag_upgrade_fault

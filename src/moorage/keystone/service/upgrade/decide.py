@@ -3,8 +3,6 @@
 Keystone's third step, `db_sync --migrate`, has done nothing since Yoga.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, is_terminating, status_of

@@ -4,8 +4,6 @@ The Job that last migrated the whole schema stays as its record: `db-sync` after
 upgrade. Until the contract Job exists, the schema supports the old release too, and the upgrade can be abandoned.
 """
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 from moorage.core.meta import JsonObject, ResourceType, is_terminating

@@ -1,7 +1,5 @@
 """Admission checks for a deployed server's pod, Service, volume and environment."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache

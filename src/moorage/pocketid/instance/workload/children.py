@@ -3,8 +3,6 @@
 The volume and encryption key may outlive the instance, so labels identify them instead of a controller reference.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, Ref, controller_of, owner_reference, owners_of

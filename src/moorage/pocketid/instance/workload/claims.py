@@ -1,7 +1,5 @@
 """Keep an instance's data: detach the claims that pocket-id-operator tied to its lifetime, and prevent pruning."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.meta import JsonObject, controlled_by, controller_of, key_of, owners_of

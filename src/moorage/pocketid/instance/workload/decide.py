@@ -1,9 +1,7 @@
 """Decision rules for a deployed server. A failing rule skips the later ones and leaves the running pod untouched."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.meta import JsonObject, controller_of, is_terminating
@@ -47,8 +45,8 @@ from .upgrades import default_does_not_upgrade, image_does_not_downgrade, image_
 MIN_KEY_LENGTH: Final = 16
 MISSING_INPUT_POLL: Final = 60.0
 ROLLOUT_POLL: Final = 10.0
-Decision: TypeAlias = Plan | Outcome | None
-Rule: TypeAlias = Callable[[InstanceState, WorkloadState], Decision]
+type Decision = Plan | Outcome | None
+type Rule = Callable[[InstanceState, WorkloadState], Decision]
 
 
 def stop_if_deleting(state: InstanceState, deployed: WorkloadState) -> Decision:

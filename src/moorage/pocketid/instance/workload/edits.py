@@ -1,7 +1,5 @@
 """Find the edits of a deployed server that give users new IDs, strand data or lose a restriction."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
@@ -135,7 +133,7 @@ def declared_storage(instance: PocketIDInstance, settings: Mapping[str, str], re
     try:
         template = pods.template(instance, "", pods.Keys(SecretText(""), SecretText(""), settings))
         return storage_of(template, read_declared)
-    except (TemplateError, AttributeError, KeyError, TypeError):  # podTemplate has no schema
+    except TemplateError, AttributeError, KeyError, TypeError:  # podTemplate has no schema
         return None
 
 

@@ -1,12 +1,10 @@
 """Build a deployed server's environment. Most variables come from `Env` annotations on the spec's fields."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
@@ -31,7 +29,7 @@ ALL_ADDRESSES: Final = "0.0.0.0"  # noqa: S104 - inside the pod
 _PRIVATE_NETWORKS: Final = "10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,127.0.0.1/32,::1/128,fd00::/8"
 _CAMEL_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
-Value: TypeAlias = "str | Sensitive"
+type Value = "str | Sensitive"
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,5 @@
 """Hold back the edits of a running server until they are reverted or forced."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.core.edits import Edit, HeldChange, held_edits, is_forced, joined_revision, revision_of

@@ -4,8 +4,6 @@ The server has no default for the unique identifier attributes. Without one, the
 treats everything it imported earlier as removed from the directory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

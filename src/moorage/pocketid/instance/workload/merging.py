@@ -1,7 +1,5 @@
 """Apply `podTemplate`, `serviceTemplate` and `route.template` as strategic merge patches."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, Final
 

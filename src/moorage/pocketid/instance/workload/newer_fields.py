@@ -1,7 +1,5 @@
 """Find the fields that the server's version would ignore. Several restrict access, so ignoring them is not safe."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.pocketid.rest.version import Version

@@ -3,8 +3,6 @@
 StatefulSets and HTTPRoutes are fetched by name instead of watched, because the API server may not serve them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

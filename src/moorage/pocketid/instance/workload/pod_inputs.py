@@ -3,8 +3,6 @@
 The old pod stops first, so a missing one is an outage.
 """
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, SECRETS

@@ -3,8 +3,6 @@
 Two annotations restart the pod when secrets change. They are keyed digests, so they cannot be used to test guesses.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress
@@ -114,7 +112,7 @@ def desired_env(instance: PocketIDInstance, *, partial: bool = False) -> dict[st
     try:
         container = server_container(merging.merged(base, instance.spec.pod_template, merging.POD_TEMPLATE))
         return {} if container.get("envFrom") and not partial else _values(container)
-    except (merging.TemplateError, AttributeError, KeyError, TypeError):  # podTemplate has no schema
+    except merging.TemplateError, AttributeError, KeyError, TypeError:  # podTemplate has no schema
         return {}
 
 

@@ -1,7 +1,5 @@
 """Render a deployed instance's Secrets, volume claim, Service, workload and route."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from typing import Final

@@ -1,7 +1,5 @@
 """Merge the declared security contexts of a deployed server over hardened defaults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

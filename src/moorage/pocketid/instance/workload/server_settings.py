@@ -4,8 +4,6 @@ The rules follow the validation in Pocket-ID 2.14, or in 2.19 for the variables 
 approximated, it accepts more than the server.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import re
@@ -44,7 +42,7 @@ def _json_list(accepts: Callable[[Any], object], rule: str) -> Constraint:
     def is_valid(text: str) -> bool:
         try:
             items = json.loads(text or "[]")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return False
         return isinstance(items, list) and all(map(accepts, items))
 

@@ -1,12 +1,10 @@
 """Work out from a server's pod template where it keeps its database and its files."""
 
-from __future__ import annotations
-
 import json
 import posixpath
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from moorage.core.digest import content_hash
 from moorage.core.meta import JsonObject, text_at
@@ -17,7 +15,7 @@ from .pods import server_container, server_env
 
 DATABASE: Final = "DB_CONNECTION_STRING"
 
-ReadSource: TypeAlias = Callable[[JsonObject], str | None]
+type ReadSource = Callable[[JsonObject], str | None]
 """Resolves a `valueFrom`. Returns "" if only the pod can read it, and None if it is missing."""
 
 

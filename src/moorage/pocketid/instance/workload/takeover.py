@@ -1,7 +1,5 @@
 """Rules that protect an existing server's data and settings, including a server deployed by pocket-id-operator."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -3,8 +3,6 @@
 Patch releases share a data format. Tags without a version, such as `v2`, are not compared.
 """
 
-from __future__ import annotations
-
 from moorage.core.outcome import Outcome, Stalled
 from moorage.pocketid.instance.state import InstanceState, WorkloadState
 from moorage.pocketid.rest.version import Version

@@ -1,10 +1,7 @@
 """Apply changes to client secrets, the credentials Secret and related annotations. Events never contain secrets."""
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import replace
-from typing import TypeAlias
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.timestamps import format_timestamp
@@ -36,7 +33,7 @@ from .render import stored
 from .secrets import Delete, Discard, Generate, NewSecret, Push, Trigger
 from .state import Secrets
 
-SecretPlan: TypeAlias = (
+SecretPlan = (
     ChangeSecrets | WriteSecret | DeleteSecret | AcceptRequest | LockRotation | RecordRotation | RemoveAnnotation
 )
 

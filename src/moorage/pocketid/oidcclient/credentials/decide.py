@@ -1,7 +1,5 @@
 """Decision rules for the credentials Secret, ordered so that an application is never locked out."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Identify a client secret's value. The server's four-character prefix can neither do that nor reveal an edit."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Derive the state of a client's secrets from the observed objects (ADR 0020)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime

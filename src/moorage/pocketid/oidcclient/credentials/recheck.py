@@ -1,7 +1,5 @@
 """Recheck the stored secret and the rotation schedule before irreversible steps (ADR 0023)."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from datetime import datetime

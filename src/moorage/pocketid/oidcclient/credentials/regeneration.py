@@ -6,8 +6,6 @@ Setting it to `true` again is a new request.
 `ROTATE` is never edited. Its value is recorded in the credentials Secret, in the same write as the new secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

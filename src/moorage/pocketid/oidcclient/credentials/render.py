@@ -4,8 +4,6 @@ Data and annotations are replaced entirely, while labels set by others are kept.
 is never read, written or deleted.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

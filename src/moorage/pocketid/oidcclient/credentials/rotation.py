@@ -5,8 +5,6 @@ an open window and the instance's minimum spacing. An invalid schedule yields `D
 reconcile continues.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo

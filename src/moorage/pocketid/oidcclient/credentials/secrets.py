@@ -4,8 +4,6 @@ The server reveals only a four-character prefix, or none for a secret migrated b
 alone unless the status records an ID.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The state of a client's secrets during one reconcile."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Build the status fields of a client's secrets. They reveal no part of any value (ADR 0020)."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.secret import SecretText

@@ -6,10 +6,7 @@ A secret is retired only after its replacement is stored. After a crash between 
 the stored value on the server and retires the rest.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
-from typing import TypeAlias
 
 from moorage.core.secret import SecretText
 
@@ -34,10 +31,10 @@ from .secrets import (
 )
 from .state import Mode, Secrets
 
-Step: TypeAlias = Generate | Push | Discard | Delete | Store | Blocked
+Step = Generate | Push | Discard | Delete | Store | Blocked
 
 
-Decision: TypeAlias = Step | None
+type Decision = Step | None
 
 
 def step(secrets: Secrets) -> Decision:

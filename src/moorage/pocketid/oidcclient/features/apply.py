@@ -1,11 +1,9 @@
 """Apply changes to a client's logos, SCIM provider and API grants."""
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import replace
 from datetime import timedelta
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.core.meta import status_of
 from moorage.pocketid.lifecycle.client_factory import NarrowedGrant, server_cache
@@ -27,7 +25,7 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
-FeaturePlan: TypeAlias = PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant
+type FeaturePlan = PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant
 REFUSED_FOR: Final = timedelta(hours=24)
 NARROWED_FOR: Final = timedelta(hours=1)
 

@@ -1,7 +1,5 @@
 """Decision rules for a client's SCIM provider, API grants and logos. Each fails independently."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Waiting

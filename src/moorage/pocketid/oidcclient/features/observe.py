@@ -1,7 +1,5 @@
 """Read a client's SCIM provider and API grants from Pocket-ID."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.meta import Key

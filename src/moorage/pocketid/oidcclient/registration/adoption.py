@@ -1,7 +1,5 @@
 """Keep the first adoption of an existing client from weakening it by omission."""
 
-from __future__ import annotations
-
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.types.references import ALLOW_WEAKER
 

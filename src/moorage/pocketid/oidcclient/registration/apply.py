@@ -1,9 +1,6 @@
 """Create, update and delete a client in Pocket-ID."""
 
-from __future__ import annotations
-
 from dataclasses import replace
-from typing import TypeAlias
 
 from moorage.core.meta import with_finalizer
 from moorage.pocketid import metrics
@@ -34,7 +31,7 @@ from moorage.runtime.spec import Event
 from .authorization import denial_reason
 from .observe import client_remover, fetch, find_at_instance
 
-ClientPlan: TypeAlias = (
+ClientPlan = (
     FetchClient
     | FindAtInstance
     | CreateClient

@@ -4,8 +4,6 @@ An adopter can replace the secret, redirect callbacks and lift restrictions. A m
 users of an application, so managing one always requires trust.
 """
 
-from __future__ import annotations
-
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.oidcclient.credentials import render
 from moorage.pocketid.oidcclient.credentials.secrets import prefix

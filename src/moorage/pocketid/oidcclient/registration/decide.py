@@ -1,7 +1,5 @@
 """Rules that bind, create or adopt a client. All must pass before its other parts are reconciled."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Failed, Stalled, Waiting

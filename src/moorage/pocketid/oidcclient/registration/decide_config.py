@@ -4,8 +4,6 @@ Groups are set before the restriction is enabled, so that permitted users stay l
 lifts a restriction.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Waiting

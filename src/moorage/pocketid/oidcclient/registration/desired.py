@@ -3,8 +3,6 @@
 Undeclared callback lists, kept restrictions and fields defined by a metadata document are left unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 from uuid import UUID, uuid5

@@ -1,7 +1,5 @@
 """Resolve and compare federated identities. Errors name the entry but never quote a key."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -101,7 +99,7 @@ def _document(path: str, text: bytes) -> Iterator[JsonObject]:
     """One JWK, or all keys of a JWKS document in order."""
     try:
         found = json.loads(text.decode("utf-8-sig"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise _Unusable(f"{path}: is not JSON") from None
     if isinstance(found, dict) and "keys" in found:
         keys = found["keys"]

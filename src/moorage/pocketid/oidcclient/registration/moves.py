@@ -1,7 +1,5 @@
 """Move a client between instances. `status.moving` records every registration that may need cleaning up."""
 
-from __future__ import annotations
-
 from moorage.core.outcome import Waiting
 from moorage.pocketid.oidcclient.plans import FindAtInstance, LeaveInstance
 from moorage.pocketid.oidcclient.rule import Decision

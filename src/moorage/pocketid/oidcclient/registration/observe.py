@@ -3,8 +3,6 @@
 A recorded client missing from the shared list is fetched directly before it counts as deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final

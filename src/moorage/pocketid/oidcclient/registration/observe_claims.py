@@ -1,7 +1,5 @@
 """Find the client's registrations on other instances, and other resources that claim the same client."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

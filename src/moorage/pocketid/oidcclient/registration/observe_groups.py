@@ -3,8 +3,6 @@
 Every group is verified on the server, because Pocket-ID silently drops unknown IDs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

@@ -1,7 +1,5 @@
 """Find the settings of a client that are stricter in Pocket-ID than the defaults in its spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

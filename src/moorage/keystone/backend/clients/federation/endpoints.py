@@ -1,7 +1,5 @@
 """List a provider's endpoints, with the credentials and CAs that logins use for them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -106,7 +104,7 @@ def json_object(content: bytes) -> JsonObject:
     """Parse untrusted JSON. Anything but an object yields an empty one."""
     try:
         found = json.loads(content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     return found if isinstance(found, dict) else {}
 

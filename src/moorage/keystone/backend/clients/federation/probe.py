@@ -4,11 +4,9 @@ A client is tested by redeeming an invalid code. Some providers refuse the code 
 that refusal proves the secret only if a wrong secret is refused differently.
 """
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
-from typing import Final, TypeAlias
+from typing import Final
 from urllib.parse import quote
 
 import structlog
@@ -26,7 +24,7 @@ CLIENT_REJECTED: Final = "ClientRejected"
 CLIENT_NOT_TESTABLE: Final = "ClientNotTestable"
 RESPONSE_UNCLEAR: Final = "ResponseUnclear"
 
-Controls: TypeAlias = dict[tuple[str, str, str], bool]
+type Controls = dict[tuple[str, str, str], bool]
 """Whether a wrong secret is rejected, by URL, client ID and the real secret's error. So it is sent only once."""
 
 _INVALID: Final = "moorage-health-probe-with-a-deliberately-invalid-value"

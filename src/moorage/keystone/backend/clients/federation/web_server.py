@@ -1,7 +1,5 @@
 """Check anonymously that an ExternalKeystone's web server and keystone.conf are set up for a provider."""
 
-from __future__ import annotations
-
 import html
 import ssl
 from typing import Final
@@ -99,7 +97,7 @@ async def _method_fault(http: Servers, keystone: ExternalKeystone, tls: ssl.SSLC
     response = await http.server(keystone.api_url, tls).send(call, _TIMEOUT)
     try:
         methods = list(wire.loads(response.body)["error"]["identity"]["methods"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return ""
     return (
         ""

@@ -1,7 +1,5 @@
 """Check the address to which an ExternalKeystone's credential is sent, without resolving it."""
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 from moorage.core.addresses import internal, port_refusal

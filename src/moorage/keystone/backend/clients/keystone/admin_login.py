@@ -3,8 +3,6 @@
 Keystone counts failures without a time window, so no backoff is slow enough: a rejected password is never repeated.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.meta import JsonObject

@@ -4,8 +4,6 @@ Result codes do not say it. Active Directory adds a Windows error number to its 
 FreeIPA use fixed English texts. OpenLDAP reports a locked account as a wrong password.
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum
 from typing import Final

@@ -1,7 +1,5 @@
 """Detect how a directory marks its disabled accounts."""
 
-from __future__ import annotations
-
 from ldap3 import LEVEL, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.core.exceptions import LDAPInvalidFilterError
@@ -27,7 +25,7 @@ def detect(connection: Connection, target: Target, root: RootEntry) -> DisabledA
             return None
         attribute = _attribute_in_use(connection, target)
         can_test_lock = _has_user(connection, target, KNOWS_LOCK)
-    except (_SearchFailed, LDAPInvalidFilterError):
+    except _SearchFailed, LDAPInvalidFilterError:
         return None
     return DisabledAccounts(attribute=attribute, permanent_lock=can_test_lock or None)
 

@@ -3,8 +3,6 @@
 Keystone's API has no bounded list of users or members, and a plan must not create a temporary domain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial

@@ -1,7 +1,5 @@
 """Try a directory's limits with the searches that Keystone sends."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from ldap3 import NO_ATTRIBUTES, SUBTREE, Connection

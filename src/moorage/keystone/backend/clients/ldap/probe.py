@@ -3,8 +3,6 @@
 Probes are read-only, never follow referrals, and run off the event loop with bounded timeouts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

@@ -1,7 +1,5 @@
 """Recognize a directory product by its root entry, and describe how it marks a disabled account."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Keystone's API has no bounded search for one, and a directory's first entries may all be those of former users.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final

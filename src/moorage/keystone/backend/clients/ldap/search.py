@@ -1,7 +1,5 @@
 """Sample the users and groups of an LDAP directory the way Keystone's driver lists them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -102,7 +100,8 @@ def _with_faults(url: str, result: ProbeResult, faults: list[SettingsFault]) -> 
 
 
 def _first_user(connection: Connection, target: Target) -> dict[str, Any]:
-    entries = (item for item in connection.response or () if item["type"] == "searchResEntry")
+    response: list[dict[str, Any]] = connection.response or []
+    entries = (item for item in response if item["type"] == "searchResEntry")
     return next(item for item in entries if _name_of(item["raw_attributes"], target.name_attribute))
 
 

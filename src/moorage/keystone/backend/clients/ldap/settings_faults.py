@@ -3,8 +3,6 @@
 A search that the server refuses proves nothing here, unless Keystone sends that same search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 

@@ -1,7 +1,5 @@
 """TLS for ldap3, whose own checks of the chain and the host name depend on the Python version."""
 
-from __future__ import annotations
-
 import ssl
 from functools import lru_cache
 from ipaddress import ip_address

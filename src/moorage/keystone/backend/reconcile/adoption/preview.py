@@ -1,7 +1,5 @@
 """Describe what deleting a backend does in Keystone, from its spec and status."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from pydantic import ValidationError

@@ -5,8 +5,6 @@ In an ExternalKeystone the tag replaces the owner's marker at deletion, and is v
 because other installations may have the same manifests.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from enum import Enum, auto
 from typing import TYPE_CHECKING
@@ -16,7 +14,7 @@ from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.core.urls import without_user
 from moorage.keystone.backend.delivery.accepted import accepted_backend
 from moorage.keystone.backend.reconcile.plan import TagDomain
-from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, State
+from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup
 from moorage.keystone.backend.settings import causes, markers
 from moorage.keystone.backend.settings.compare.edits import id_attribute, id_sources
 from moorage.keystone.backend.settings.federation.sidecar import federated, provider_name
@@ -37,7 +35,7 @@ class Claim(Enum):
     FOREIGN = auto()
 
 
-def with_lineage(state: State, cloud: ExternalKeystone | None) -> State:
+def with_lineage[State: BackendState](state: State, cloud: ExternalKeystone | None) -> State:
     """Add the lineage, the digests by which a recreated backend recognizes its predecessor's domain.
 
     Keystone stores these digests, so a change of their inputs would orphan every retained domain.

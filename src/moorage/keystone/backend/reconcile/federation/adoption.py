@@ -1,7 +1,5 @@
 """Take over an identity provider in use, and hand it back."""
 
-from __future__ import annotations
-
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend.reconcile.adoption.changes import held_adoption

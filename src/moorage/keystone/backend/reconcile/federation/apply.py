@@ -3,8 +3,6 @@
 A missing object counts as deleted, and a conflict triggers a lookup. Only `EnableProvider` enables logins.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable
 from dataclasses import replace
 from typing import Any, Final

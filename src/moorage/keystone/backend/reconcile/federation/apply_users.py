@@ -6,8 +6,6 @@ would delete those credentials, so a lock instead requires a password, which a f
 Deleting a provider deletes its users, but leaves their role assignments for whoever gets the same ID.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -78,7 +76,7 @@ async def _change(identity: Identity, patches: Mapping[str, JsonObject | None], 
         try:
             await identity.call(method, f"/users/{quoted(id)}", body=body)
             changed.append(id)
-        except (Forbidden, NotFound):
+        except Forbidden, NotFound:
             refused.append(id)
 
     if error := await for_each(patches, change):

@@ -1,7 +1,5 @@
 """List the differences from the identity provider in use that hold an adoption back."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from moorage.core.digest import json_digest

@@ -1,7 +1,5 @@
 """Rules for MappingsReady: mapping rules, groups and role assignments match the spec."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.edits import HeldChange

@@ -4,8 +4,6 @@ An identity provider is created disabled, enabled once every replica protects it
 prerequisite is lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

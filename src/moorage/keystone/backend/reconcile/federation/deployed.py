@@ -3,8 +3,6 @@
 Moorage only compares these three objects. It still manages the domain, the groups and their roles.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Final
 
 from moorage.core.outcome import Waiting

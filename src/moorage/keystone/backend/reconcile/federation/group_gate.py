@@ -3,8 +3,6 @@
 The backend creates every declared group, so only the rules can show that such a name is misspelt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """Check whether users can log in through an OIDC or SAML provider."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final

@@ -4,8 +4,6 @@ In the steady state this takes one request each for the provider, protocols, map
 assignment queries that `roles.lookup` chooses and the lookups of the objects that logins need.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

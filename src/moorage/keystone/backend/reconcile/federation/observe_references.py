@@ -1,7 +1,5 @@
 """Look up the domains, groups, projects and roles that a backend's mapping rules name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime

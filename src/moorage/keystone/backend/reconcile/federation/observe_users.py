@@ -1,7 +1,5 @@
 """Read an identity provider's users and their direct project roles, without a request per user."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorage.core.meta import JsonObject

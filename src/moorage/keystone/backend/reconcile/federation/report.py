@@ -1,7 +1,5 @@
 """Build a federated backend's conditions, status fields and events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final

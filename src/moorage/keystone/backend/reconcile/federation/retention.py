@@ -4,8 +4,6 @@ Keystone deletes a federated user together with their protocol or provider, so b
 records how its users were identified, because a backend that identifies them differently must not get their accounts.
 """
 
-from __future__ import annotations
-
 from moorage.core.digest import json_digest
 from moorage.core.edits import ID_REVISION_PREFIX, HeldChange, is_forced
 from moorage.keystone.backend.reconcile.adoption.succession import source_digest, source_fields

@@ -1,7 +1,5 @@
 """Read the informational status of a federated backend from the cache."""
 
-from __future__ import annotations
-
 from cryptography import x509
 
 from moorage.core.meta import JsonObject, Key
@@ -44,7 +42,7 @@ def _certificate_expiry(backend: KeystoneIdentityBackend, inputs: RenderInputs) 
     data = inputs.secrets.get(pair_secret(backend)) or {}
     try:
         end = x509.load_pem_x509_certificates(data.get("tls.crt", b""))[0].not_valid_after_utc
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return ""
     return format_timestamp(end)
 

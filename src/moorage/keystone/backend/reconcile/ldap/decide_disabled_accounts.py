@@ -1,7 +1,5 @@
 """Rules that wait for the record of how the directory marks disabled accounts, and report its hold."""
 
-from __future__ import annotations
-
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Waiting

@@ -4,8 +4,6 @@ A service account or the last administrator may be disabled in the directory, an
 credentials while Keystone counts every user as enabled.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from dataclasses import replace
@@ -82,5 +80,5 @@ async def _excluded_essential_users(state: DirectoryState, found: DisabledAccoun
 
     try:
         return await essential_users(state.identity, state.found.id, excluded)
-    except (ConnectionFailed, IdentityError):
+    except ConnectionFailed, IdentityError:
         return None

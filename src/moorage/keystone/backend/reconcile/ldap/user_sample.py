@@ -4,8 +4,6 @@ Keystone reads the whole directory for any list, whatever its `limit`, and OpenL
 default. A search by the first letters of the name stays below that limit.
 """
 
-from __future__ import annotations
-
 from typing import Final, NamedTuple
 
 from moorage.openstack.identity.client import Identity

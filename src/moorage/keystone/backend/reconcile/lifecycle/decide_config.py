@@ -1,7 +1,5 @@
 """Rules for ConfigProjected: every replica runs exactly the declared configuration."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Waiting

@@ -1,7 +1,5 @@
 """Rules for deleting a backend: disable logins, remove its files from the pods, then clean up in Keystone."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.listing import join_limited
@@ -10,14 +8,19 @@ from moorage.keystone.backend.reconcile.adoption.release import domain_is_unmark
 from moorage.keystone.backend.reconcile.plan import DeleteDomain, DisableDomain, DomainPlan, Plan
 from moorage.keystone.backend.reconcile.roles.record import revoked_on_deletion
 from moorage.keystone.backend.reconcile.rule import POLL, RuleResult, Rules, evaluate
-from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, STUCK_SECONDS, BackendState, Lookup, State
+from moorage.keystone.backend.reconcile.state import (
+    DEFAULT_DOMAIN_ID,
+    STUCK_SECONDS,
+    BackendState,
+    Lookup,
+)
 from moorage.keystone.backend.render import VARIANTS
 from moorage.keystone.backend.settings.federation.desired import applied_of
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, READY
 from moorage.runtime.spec import Event, Finalized
 
 
-def deletion_step(state: State, rules: Rules[State]) -> Plan | Outcome | Finalized:
+def deletion_step[State: BackendState](state: State, rules: Rules[State]) -> Plan | Outcome | Finalized:
     result = evaluate((nothing_to_finalize, keystone_is_gone, other_owner_keeps_everything, *rules), state) or Done()
     return (domain_is_unmarked(state) or result) if isinstance(result, Finalized) else result
 

@@ -1,20 +1,20 @@
 """Rules for DomainReady."""
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
 from moorage.keystone.backend.reconcile.adoption.succession import Claim, claim_to, held_succession, lineage_is_current
 from moorage.keystone.backend.reconcile.plan import CreateDomain, DomainPlan, UpdateDomain
 from moorage.keystone.backend.reconcile.rule import OBJECT_POLL, POLL, RuleResult, Rules, evaluate
-from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, State, domain_id_of
+from moorage.keystone.backend.reconcile.state import DEFAULT_DOMAIN_ID, BackendState, Lookup, domain_id_of
 from moorage.keystone.backend.settings.causes import outcome_of
 from moorage.keystone.backend.settings.reference import MISSING_KIND
 from moorage.keystone.types.backend import RECLAIM
 
 
-def domain_step(state: State, domain_rules: Rules[State], config_rules: Rules[State]) -> RuleResult:
+def domain_step[State: BackendState](
+    state: State, domain_rules: Rules[State], config_rules: Rules[State]
+) -> RuleResult:
     """Evaluate the domain rules, and turn a failure during a rollout into polling.
 
     With a backoff, the status would report that rollout long after its end.
@@ -29,7 +29,7 @@ def domain_step(state: State, domain_rules: Rules[State], config_rules: Rules[St
     return result
 
 
-def lineage_step(state: State, domain_rules: Rules[State], result: RuleResult) -> RuleResult:
+def lineage_step[State: BackendState](state: State, domain_rules: Rules[State], result: RuleResult) -> RuleResult:
     """Tag the domain if `result` leaves nothing else to do, so that a failure to write the tag delays nothing."""
     if state.failure is not None or not isinstance(result, Outcome):
         return None

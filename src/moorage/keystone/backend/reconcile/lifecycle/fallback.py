@@ -1,13 +1,11 @@
 """Find out whether a backend is served with its previous settings, because the declared ones cannot be."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorage.core.edits import HeldChange
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend.delivery.accepted import accepted_backend
-from moorage.keystone.backend.reconcile.state import BackendState, State
+from moorage.keystone.backend.reconcile.state import BackendState
 from moorage.keystone.backend.settings import causes
 from moorage.keystone.backend.settings.compare.fields import changed_fields
 from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
@@ -15,7 +13,7 @@ from moorage.keystone.backend.settings.render_inputs import Fault, RenderInputs
 from .decide_config import has_no_conflicts
 
 
-def with_held_fault(state: State, fault: Fault, inputs: RenderInputs) -> State:
+def with_held_fault[State: BackendState](state: State, fault: Fault, inputs: RenderInputs) -> State:
     return replace(state, held=causes.with_objection(state.held, _objection(state, fault, inputs)))
 
 

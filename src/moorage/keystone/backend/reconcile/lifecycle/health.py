@@ -1,7 +1,5 @@
 """Check whether users can log in through a backend, with the settings that are served."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Final
 

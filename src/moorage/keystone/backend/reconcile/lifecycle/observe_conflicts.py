@@ -3,8 +3,6 @@
 Admission only warns about shared settings that differ, and it can be bypassed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Read what a backend needs to know about its ExternalKeystone."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 
@@ -9,14 +7,14 @@ from moorage.core.meta import Key
 from moorage.keystone.backend.clients.keystone.external import identity_of
 from moorage.keystone.backend.delivery import released_files
 from moorage.keystone.backend.reconcile import metrics
-from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, State
+from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts
 from moorage.keystone.backend.settings.render_inputs import Fault
 from moorage.keystone.types.external import API_READY, DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
 
 
-def with_keystone(ctx: ReconcileContext, state: State, keystone: ExternalKeystone) -> State:
+def with_keystone[State: BackendState](ctx: ReconcileContext, state: State, keystone: ExternalKeystone) -> State:
     """Add the Keystone's state and its client. A terminating one still serves, because it waits for its backends."""
     identity = identity_of(ctx, keystone, partial(metrics.called, state.served.key))
     why = identity.message if isinstance(identity, Fault) else _api_fault(keystone)

@@ -1,7 +1,5 @@
 """Read the state that all backends have: their Keystone, their files and their domain."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
@@ -20,7 +18,7 @@ from moorage.keystone.backend.delivery.observe_files import data_of, external_ke
 from moorage.keystone.backend.delivery.observe_pods import old_pods_remain
 from moorage.keystone.backend.reconcile import metrics
 from moorage.keystone.backend.reconcile.adoption.succession import with_claimed_domain
-from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, State, own_ids
+from moorage.keystone.backend.reconcile.state import BackendState, KeystoneFacts, Lookup, own_ids
 from moorage.keystone.backend.render import VARIANTS, project
 from moorage.keystone.backend.rollout.ldap_removals import Removal
 from moorage.keystone.backend.settings.reference import EXTERNAL_KEYSTONES, keystone_key, keystone_type
@@ -47,7 +45,9 @@ class Subject(NamedTuple):
     removal: Removal | None
 
 
-def read_state(ctx: ReconcileContext, source: type[State], subject: Subject, inputs: RenderInputs) -> State:
+def read_state[State: BackendState](
+    ctx: ReconcileContext, source: type[State], subject: Subject, inputs: RenderInputs
+) -> State:
     """Build the part of the observed state that all backend types share, using only the cache."""
     obj, declared, backend, held, _ = subject
     cloud = external_keystone(ctx, backend)
@@ -82,7 +82,7 @@ def _delivery(backend: KeystoneIdentityBackend, cloud: ExternalKeystone | None) 
     return Delivery.STORED if is_stored else Delivery.PUBLISHED
 
 
-async def with_draining(ctx: ReconcileContext, state: State) -> State:
+async def with_draining[State: BackendState](ctx: ReconcileContext, state: State) -> State:
     mount = state.mount
     if mount.current and mount.rolled_out and await old_pods_remain(ctx, state.served):
         return replace(state, mount=replace(mount, draining=True))
@@ -140,7 +140,7 @@ def usability(keystone: JsonObject) -> tuple[bool, str]:
     return True, ""
 
 
-def _with_identity(ctx: ReconcileContext, state: State) -> State:
+def _with_identity[State: BackendState](ctx: ReconcileContext, state: State) -> State:
     """Add the Identity client, or the reason why the admin password is unavailable."""
     keystone = state.keystone
     if keystone is None:

@@ -3,8 +3,6 @@
 Transient failures never turn a True condition False, because a failed lookup does not mean that anything was lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

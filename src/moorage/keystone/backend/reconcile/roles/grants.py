@@ -4,8 +4,6 @@ Each group is one query. A query by project, domain or role would cover more gro
 assignments of every user there, so its cost would depend on the rest of the cloud.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Iterable

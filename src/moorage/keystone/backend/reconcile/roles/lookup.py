@@ -1,7 +1,5 @@
 """Resolve role assignments to IDs, and read which of them exist."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -1,9 +1,7 @@
 """Keep a working role assignment while its replacement names a group, role or project that does not exist."""
 
-from __future__ import annotations
-
 from difflib import SequenceMatcher, get_close_matches
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from moorage.core.digest import json_digest
 from moorage.core.edits import HeldChange, is_forced
@@ -19,7 +17,6 @@ from .record import retained, undeclared, unresolved_assignments
 if TYPE_CHECKING:
     from moorage.keystone.backend.reconcile.state import BackendState
 
-Named = TypeVar("Named", Assignment, Entry)
 
 _SHOWN: Final = 3
 
@@ -95,7 +92,7 @@ def _removed(state: BackendState) -> list[Entry]:
     return [entry for entry in entries if entry.group_id]
 
 
-def _closest(names: tuple[str, str, str], candidates: list[Named]) -> Named | None:
+def _closest[Named: (Assignment, Entry)](names: tuple[str, str, str], candidates: list[Named]) -> Named | None:
     """Return the most similar of the candidates that differ in only one name.
 
     Groups often have the same role, so another group is a candidate only if its name is alike.

@@ -1,7 +1,5 @@
 """List Keystone's published vulnerabilities, and warn about those in the settings that a backend renders."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 

@@ -3,8 +3,6 @@
 `claims` and `shared_settings` are the rules. Admission and projection both derive their decisions from them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import chain

@@ -1,7 +1,5 @@
 """Find the spec fields that an edit changed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from pydantic import BaseModel

@@ -3,8 +3,6 @@
 A stated value that changes who has access is deliberate. An omitted one may only be a lost line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

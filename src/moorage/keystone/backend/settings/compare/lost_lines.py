@@ -3,8 +3,6 @@
 Such an edit is held back, because a bad merge looks the same. Stating the default instead is consent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

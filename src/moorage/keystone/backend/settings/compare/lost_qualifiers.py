@@ -1,16 +1,12 @@
 """Find the role assignments that lost a line and so name another role or project, which the group would gain."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from moorage.core.edits import Edit
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import ExtraRoleAssignment, FederationGroup, RoleAssignment
-
-Item = TypeVar("Item", RoleAssignment, ExtraRoleAssignment)
 
 _EFFECTS: Final = {
     "inherited": "the group gets the role on the project or domain itself. If you mean that, write inherited: false",
@@ -47,7 +43,9 @@ def restore_qualifiers(old: Spec, new: Spec) -> Restored:
     return Restored(tuple(groups) if edits else new.groups, edits)
 
 
-def _restore(path: str, old: Sequence[Item], new: Sequence[Item], home: str) -> tuple[tuple[Item, ...], list[Edit]]:
+def _restore[Item: (RoleAssignment, ExtraRoleAssignment)](
+    path: str, old: Sequence[Item], new: Sequence[Item], home: str
+) -> tuple[tuple[Item, ...], list[Edit]]:
     """Replace each added entry that equals a removed one without some of its qualifiers."""
     removed = [item for item in old if item not in new]
     items = []
@@ -62,7 +60,7 @@ def _restore(path: str, old: Sequence[Item], new: Sequence[Item], home: str) -> 
     return tuple(items), edits
 
 
-def _lost(old: Item, new: Item, home: str) -> Iterator[tuple[str, str]]:
+def _lost[Item: (RoleAssignment, ExtraRoleAssignment)](old: Item, new: Item, home: str) -> Iterator[tuple[str, str]]:
     """Yield the name and value of each lost qualifier, unless anything else has changed too."""
     before, after = _lines(old), _lines(new)
     if after.items() - before.items():

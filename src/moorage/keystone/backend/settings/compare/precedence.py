@@ -3,9 +3,7 @@
 A backend that is served as declared ranks above one that was edited since, so an edit cannot displace another backend.
 """
 
-from __future__ import annotations
-
-from typing import Final, TypeAlias
+from typing import Final
 
 from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
@@ -21,7 +19,7 @@ EDITED: Final = 1
 """The pods run an earlier configuration, or logins are still enabled."""
 NEW: Final = 2
 
-Precedence: TypeAlias = tuple[int, bool, str, str]
+type Precedence = tuple[int, bool, str, str]
 
 
 def precedence(backend: KeystoneIdentityBackend) -> Precedence:

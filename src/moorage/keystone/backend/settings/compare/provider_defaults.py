@@ -4,8 +4,6 @@ A provider's users cannot be sampled, so such an edit is held until the manifest
 settings in effect states every protection that applies. A protection that the record lacks is therefore not in effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 

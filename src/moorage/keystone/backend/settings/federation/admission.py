@@ -1,7 +1,5 @@
 """Admission rules shared by OIDC and SAML backends."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """Predict which values of a claim Apache drops. The script `claim_values.lua` decides, and a test compares the two."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,7 +1,5 @@
 """Translate the names of claims and attributes to the keys under which they reach Keystone."""
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

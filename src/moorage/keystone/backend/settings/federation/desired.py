@@ -1,7 +1,5 @@
 """Derive a backend's desired federation objects from its spec, and read its record of applied ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from hashlib import sha256

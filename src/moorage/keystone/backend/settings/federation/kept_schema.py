@@ -1,7 +1,5 @@
 """Choose a mapping's schema. Keystone resets an omitted version, so edits must repeat one that is not declared."""
 
-from __future__ import annotations
-
 from moorage.keystone.backend.settings.mappings.schema_version import declared_version, defaults_to_schema_3
 from moorage.keystone.mapping.rules import (
     Schema,

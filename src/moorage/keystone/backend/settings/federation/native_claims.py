@@ -4,8 +4,6 @@ Keystone reads its whole request environment as the assertion, on paths that Apa
 arrives there as `HTTP_*`, and no sidecar strips it. Only the web server can set `OIDC-*` and `MELLON_*`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ Keystone reads the one that `remote_id_attribute` names, on the protocol or in k
 that setting, so that the cloud's earlier Apache configuration works too. Its login paths set the usual names instead.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from moorage.keystone.types.backend import Spec

@@ -3,8 +3,6 @@
 Keystone takes the user's name in place of an empty ID, so a user who is named like another's ID gets that account.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final

@@ -4,8 +4,6 @@ Keystone stores whatever it is sent. A value that it cannot read stops every log
 database edit repairs that.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Final

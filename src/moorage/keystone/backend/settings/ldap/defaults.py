@@ -1,7 +1,5 @@
 """The `[ldap]` options that a backend gets without stating them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

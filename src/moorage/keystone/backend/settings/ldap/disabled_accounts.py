@@ -4,8 +4,6 @@ Keystone reads one attribute. A manifest that has no `user_enabled_*` option get
 or else the one that suits its other settings.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Restrict the LDAP settings of an ExternalKeystone, whose processes also serve directories that we cannot see."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 

@@ -5,8 +5,6 @@ These types therefore match oslo.config and the LDAP driver exactly, which a tes
 options, so they only cause a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial

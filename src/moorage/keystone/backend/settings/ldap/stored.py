@@ -1,7 +1,5 @@
 """Interpret an LDAP configuration as Keystone does. Settings are equal if their `effective_options` are."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, Final

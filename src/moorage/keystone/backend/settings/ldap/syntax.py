@@ -4,8 +4,6 @@ The grammars follow RFC 4512 (names), 4514 (DNs) and 4515 (filters). ldap3's par
 they reject spaces that servers accept. Keystone embeds a filter as `(&(name=x)<filter>(objectClass=y))`.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Final
 

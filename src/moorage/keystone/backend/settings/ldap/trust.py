@@ -3,8 +3,6 @@
 libldap builds one TLS context per process, at the first handshake, so one directory affects all others (ADR 0004).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Take the removals from an edit of mapping rules that also adds access, and apply them to the old rules."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -4,8 +4,6 @@ A provider's users cannot be sampled, so only the rules show that a line may hav
 one are never omissions, and neither is a restriction that another one replaces.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Refuse the rules with which a provider's claim can reach the cloud's own accounts, groups or admin role."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.core.meta import JsonObject

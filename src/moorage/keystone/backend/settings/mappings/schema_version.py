@@ -1,7 +1,5 @@
 """Choose the mapping schema that a spec asks for. Below 3.0, a demoted user keeps the roles of a rule's projects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -4,8 +4,6 @@ On MySQL and MariaDB, the rules are in a TEXT column, and Keystone answers a lon
 PostgreSQL and SQLite have no such limit, so Moorage refuses nothing itself.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Final

@@ -1,7 +1,5 @@
 """Validate mapping rules and federation groups. See `warnings` for valid rules that cannot work."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Warn about mapping rules that Keystone accepts but that cannot work as intended."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import chain

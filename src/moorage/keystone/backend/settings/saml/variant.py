@@ -1,7 +1,5 @@
 """Validate a SAML backend and render its mod_auth_mellon documents and directives."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from datetime import datetime
@@ -223,7 +221,7 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     if backend.spec.keystone_ref.is_external:
         document_name = IDP_METADATA
         fragment = _native_directives(backend, saml, base, inputs.directory)
-        alone = apache.Lines()
+        alone: apache.Lines = ()
     else:
         document_name = key
         fragment = _directives(backend, saml, base, key)

@@ -1,7 +1,5 @@
 """List the differences from the LDAP settings in use that hold an adoption back."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 

@@ -1,7 +1,5 @@
 """Report a removal of access that waits until the cloud's owner installs the domain file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorage.core.digest import json_digest

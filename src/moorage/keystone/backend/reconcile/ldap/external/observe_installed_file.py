@@ -4,8 +4,6 @@ Keystone does not show which file it has loaded. So the operator searches the di
 file excludes, and asks Keystone about them until they are gone.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ The operator's own searches cover the whole sample, and Keystone confirms each c
 cannot reach the directory, Keystone lists the sample and looks all of it up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from itertools import chain, islice, zip_longest
@@ -98,7 +96,7 @@ async def _sample(identity: Identity, domain: str, declared_groups: Iterable[str
     for id in islice(groups.values(), PEOPLE):
         try:
             lists.append(await identity.directory.members(id))
-        except (Forbidden, NotFound, ServerFailed, IncompleteList):
+        except Forbidden, NotFound, ServerFailed, IncompleteList:
             continue  # one deleted member can fail a group's list
         except NotConnected:
             raise

@@ -1,7 +1,5 @@
 """Try LDAP settings in a disabled domain of an ExternalKeystone before a working domain gets them."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Sequence
