@@ -23,13 +23,13 @@ BENCHMARKS = {
     "go_operator": "time until 1,000 OIDC clients are Ready, edit to Ready, CPU and memory, against controller-runtime",
     "resync": "CPU, requests and writes in one minute with OIDC clients that are already Ready",
     "cinder": "writes, CPU and memory of the operator with 50 and 500 volume backends",
-    "steady": "CPU and memory of the operator while nothing changes, against release 0.4.0",
+    "steady": "CPU and memory of the operator while nothing changes",
     "scale": "edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, against kopf",
     "unrelated": "operator memory added by 5,000 unrelated Secrets on kube-apiserver",
     "store": "durable creates, writes per sync, watchers, start-up time",
     "memory": "resident memory, idle and with 20,000 objects",
     "admission": "reviews per second over TLS",
-    "startup": "moorage --help, lint, status and get",
+    "startup": "moorage --help and lint",
     "lint": "CPU of moorage lint for 10,000 documents in one namespace, against 1,000",
     "cinder_audit": "requests, CPU and memory of moorage cinder audit with 100,000 volumes, against 10,000",
     "width": "CPU and memory of the commands for Keystone on a large real cloud, against a tenth of it",
@@ -45,8 +45,7 @@ BENCHMARKS = {
     "workloads": "workload logins against application credentials; 100,000 grants; memory of the agent",
     "filter": "the filter with a warm catalog against validation by Keystone; its cost for a Keystone token",
     "revocation": "CPU of the service while 200 API workers poll; time until an API refuses a revoked token",
-    "isolation": "logins beside a revoked workload; the filter with a frozen service; speed against release 0.4.0",
-    "actors": "redemptions with actor labels and the filter with its log on, against release 0.5.0",
+    "isolation": "logins beside a revoked workload; the filter with a frozen service",
     "panel": "API requests and time for the Horizon panel's list, with 10 and 10,000 grants",
     "heat": "a scale-up by real Heat under a grant, compared with a trust",
 }
@@ -102,7 +101,7 @@ def _compare(commit: str, names: list[str], plan: Plan, scratch: str) -> list[Ro
     if "steady" in names:
         steady = import_module("bench.runtime.steady")
         with tempfile.TemporaryDirectory(prefix="moorage-bench-steady-", dir=scratch or None) as folder:
-            rows += steady.compare(replace(plan, folder=Path(folder)), commit, commit, plan.repetitions)
+            rows += steady.compare(replace(plan, folder=Path(folder)), commit, plan.repetitions)
     return rows
 
 

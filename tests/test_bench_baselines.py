@@ -6,15 +6,13 @@ import sys
 import pytest
 from bench.harness import commits
 from bench.harness.subprocesses import ROOT
-from bench.runtime import steady
 from tests.compatibility.releases import COMMITS, RELEASES
 
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("commit", [steady.BASELINE, COMMITS[RELEASES[-1]]], ids=["baseline", "latest"])
-def test_steady_workloads_import_on_a_release(commit, tmp_path):
-    release = commits.extract(commit, tmp_path)
+def test_steady_workloads_import_on_a_release(tmp_path):
+    release = commits.extract(COMMITS[RELEASES[-1]], tmp_path)
     command = [sys.executable, "-c", "import bench.runtime.steady, moorage; print(moorage.__file__)"]
 
     done = subprocess.run(command, cwd=ROOT, env=commits.using(release), capture_output=True, text=True, check=False)

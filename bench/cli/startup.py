@@ -1,7 +1,6 @@
 """Wall time of `moorage --help` and of `moorage lint` on one file, and CPU time of linting the 44-file corpus.
 
-Each is measured as a user would run it: a whole process, with warm file caches. `status`, `get` and `lint` are
-also compared with release 0.5.0, the first two on an empty machine.
+Each is measured as a user would run it: a whole process, with warm file caches.
 """
 
 import json
@@ -13,13 +12,11 @@ from pathlib import Path
 
 from tests.conformance.corpus import corpus
 
-from bench.harness import commits, subprocesses
+from bench.harness import subprocesses
 from bench.harness.plan import Plan
-from bench.harness.table import Row, paired, spread
+from bench.harness.table import Row, spread
 
 CORPUS_GOAL = 1000
-BASELINE = "3939256"
-RELEASE_GOAL = 0.5
 FILE = Path(__file__).parents[2] / "examples" / "keystone-ldap" / "30-backend.yaml"
 BARE = (sys.executable, "-c", "pass")
 COMMANDS = {
@@ -54,28 +51,7 @@ def measure(plan: Plan) -> list[Row]:
                 raw,
             )
         )
-    return [*rows, _corpus_row(plan, environment), *_release_rows(plan, environment)]
-
-
-def _release_rows(plan: Plan, environment: dict[str, str]) -> list[Row]:
-    release = commits.extract(BASELINE, plan.folder / "release")
-    sides = [environment, environment | {"PYTHONPATH": commits.using(release)["PYTHONPATH"]}]
-    moorage = (sys.executable, "-m", "moorage.cli")
-    data = plan.folder / "machine"
-    target = f"--kubeconfig={data / 'kubeconfig'}"
-    rows = []
-
-    timed((*moorage, "up", "--detach", f"--data={data}"), environment)
-    try:
-        for words in (("status", target), ("get", "keystones", "-o", "json", target), ("lint", str(FILE.parent))):
-            # The first pair writes bytecode.
-            _, *pairs = [[timed((*moorage, *words), side)[1] for side in sides] for _ in range(plan.repetitions + 1)]
-            ratio = paired(*zip(*pairs, strict=True))
-            label = f"moorage {words[0]} against 0.5.0, CPU"
-            rows.append(Row(label, *ratio.sides("ms"), str(ratio), f"<= {RELEASE_GOAL} x", ratio.at_most(RELEASE_GOAL)))
-    finally:
-        timed((*moorage, "down", f"--data={data}"), environment)
-    return rows
+    return [*rows, _corpus_row(plan, environment)]
 
 
 def _corpus_row(plan: Plan, environment: dict[str, str]) -> Row:

@@ -8,7 +8,6 @@ The facade validates with the token of one service user, as `auth_token` does. H
 """
 
 import asyncio
-import os
 import random
 import re
 import sys
@@ -34,7 +33,6 @@ from tests.real.process import Command, running
 
 from bench.delegation import sizing
 from bench.delegation.peer_hydra import Hydra, hydra
-from bench.harness import commits
 from bench.harness.plan import Plan, alternated
 from bench.harness.subprocesses import ENVIRONMENT
 from bench.harness.table import Row, format_number, paired, spread
@@ -62,14 +60,13 @@ def measure(plan: Plan) -> list[Row]:
 
 @asynccontextmanager
 async def service_process(
-    cloud: Any, directory: Path, *command: str, checkout: Path | None = None, **sections: Any
+    cloud: Any, directory: Path, *command: str, **sections: Any
 ) -> AsyncIterator[tuple[Service, psutil.Process]]:
     port = free_port()
     config = configure(directory, cloud.url, interface_metrics={"tcp_address": f"127.0.0.1:{port}"}, **sections)
     await create_store(config)
     argv = [sys.executable, "-m", *command, str(directory / "delegation.conf")]
-    sources = [commits.using(checkout)["PYTHONPATH"]] if checkout else []
-    environment = {"PYTHONPATH": os.pathsep.join([*sources, ENVIRONMENT["PYTHONPATH"]])}
+    environment = {"PYTHONPATH": ENVIRONMENT["PYTHONPATH"]}
     with running(Command("delegation", argv, directory, environment), port=port) as process:
         async with open_context(config) as ctx, aiohttp.ClientSession() as session:
             service = Service(ctx, cloud, directory, session)

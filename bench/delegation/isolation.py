@@ -6,40 +6,25 @@ in repeatedly, for a whole cycle of their retries.
 The filter runs on one worker. A request with a cached Keystone token arrives every 5 ms, and its time includes its wait
 for the worker. A delegated caller polls once per second. One filter's service is stopped with SIGSTOP, and its caches
 are empty. Its first request waits for the timeout, which has a row of its own and is not part of the p95.
-
-For the comparison with release 0.4.0, redemptions have Keystone simulated in process, and are per CPU-second of the
-service. Both services run at once, because the machine's speed varies by more than the goal's 5%. The two filters take
-turns request by request.
 """
 
-import asyncio
 import statistics
-import sys
 import time
 from collections.abc import Callable, Sequence
-from contextlib import AsyncExitStack
-from dataclasses import replace
 from functools import partial
-from importlib import import_module
-from pathlib import Path
-from unittest.mock import patch
 
 import psutil
 import uvloop
 from tests.delegation.harness import Service
 from tests.delegation.integrations.wsgi import protect
-from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.delegation.workloads import harness
 from tests.real.delegation.cloud import Cloud, running_cloud
 
-from bench.delegation.delegation import Call, Measurement, rate, service_process
-from bench.delegation.filter import median_times
+from bench.delegation.delegation import Call, service_process
 from bench.delegation.workloads import SETTINGS
-from bench.harness import commits
 from bench.harness.plan import Plan, alternated
-from bench.harness.subprocesses import ROOT, serving
+from bench.harness.subprocesses import serving
 from bench.harness.table import Row, paired, spread
-from bench.runtime.steady import BASELINE
 from moorage_auth.middleware import filter_factory
 
 CLIENTS = 400
@@ -48,13 +33,11 @@ ARRIVALS_PER_SECOND = 200
 
 
 def measure(plan: Plan) -> list[Row]:
-    release = commits.extract(BASELINE, plan.folder / "release")
     with running_cloud(plan.folder / "keystone") as cloud:
-        rows = uvloop.run(_with_keystone(plan, cloud, release))
-    return [*rows, uvloop.run(redemptions(plan, release, "redemptions per CPU-second, against 0.4.0"))]
+        return uvloop.run(_with_keystone(plan, cloud))
 
 
-async def _with_keystone(plan: Plan, cloud: Cloud, release: Path) -> list[Row]:
+async def _with_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
     command = ("moorage.cli", "delegation", "serve", "--config")
     sections = {"workloads": SETTINGS, "keystone": {"timeout": 5}}
 
@@ -64,7 +47,6 @@ async def _with_keystone(plan: Plan, cloud: Cloud, release: Path) -> list[Row]:
         token = (await service.redeem(await service.grant(cloud.bob))).token
         options = cloud.authtoken_options | {"token_cache_time": 300, "delegation_public_endpoint": service.public}
         build = partial(protect, **options)
-        healthy_rows = _filters(plan, build(filter_factory), build(filter_of(release)), cloud.bob.token, token)
 
         async with service_process(cloud, plan.folder / "frozen", *command) as (frozen, process):
             process.suspend()
@@ -74,7 +56,7 @@ async def _with_keystone(plan: Plan, cloud: Cloud, release: Path) -> list[Row]:
             finally:
                 process.resume()
 
-    return rows + healthy_rows
+    return rows
 
 
 async def _retries(plan: Plan, cloud: Cloud, service: Service) -> list[Row]:
@@ -163,48 +145,6 @@ def _worker_p95(plan: Plan, call: Callable, ordinary: str, delegated: str) -> fl
         times.append(time.perf_counter() - arrival)
 
     return _p95(times) * 1e6
-
-
-def filter_of(checkout: Path) -> Callable:
-    """Import a second copy of moorage-auth."""
-    with patch.dict(sys.modules), patch.object(sys, "path", [str(checkout / "packages/moorage-auth/src"), *sys.path]):
-        for name in [name for name in sys.modules if name.startswith("moorage_auth")]:
-            del sys.modules[name]
-        module = import_module("moorage_auth.middleware")
-
-    assert Path(module.__file__).is_relative_to(checkout)
-    return module.filter_factory
-
-
-def _filters(plan: Plan, ours: Callable, released: Callable, ordinary: str, delegated: str) -> list[Row]:
-    rows = []
-    for kind, token in (("Keystone", ordinary), ("delegated", delegated)):
-        sides = [partial(ours, token), partial(released, token)]
-        assert [send().status_code for send in sides] == [200, 200]
-
-        times = zip(*[median_times(plan, *sides) for _ in range(plan.long_repetitions)], strict=True)
-        rows.append(time_row(f"time through the filter for a {kind} token, against 0.4.0", *times, "µs", 1.05))
-    return rows
-
-
-async def redemptions(plan: Plan, release: Path, title: str, **our_sections: dict) -> Row:
-    async def start(name: str, checkout: Path, **sections: dict) -> Measurement:
-        service, process = await stack.enter_async_context(
-            service_process(
-                STATIC_CLOUD, plan.folder / name, "bench.delegation.delegation_server", checkout=checkout, **sections
-            )
-        )
-        redeem = partial(service.redeem, await service.grant(static_user("alice")))
-        return partial(
-            rate, replace(plan, seconds=3 * plan.seconds), [redeem] * 32, clock=lambda: sum(process.cpu_times()[:2])
-        )
-
-    async with AsyncExitStack() as stack:
-        sides = await start("current", ROOT, **our_sections), await start("released", release)
-        pairs = [await asyncio.gather(*(side() for side in sides)) for _ in range(plan.repetitions)]
-
-    ratio = paired(*zip(*pairs, strict=True))
-    return Row(title, *ratio.sides("/s"), str(ratio), ">= 0.95 x", ratio.at_least(0.95))
 
 
 def _p95(times: Sequence[float]) -> float:

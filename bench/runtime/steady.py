@@ -1,11 +1,11 @@
-"""The operator's CPU time and memory while nothing changes, compared with release 0.4.0 or the commit of `--against`.
+"""The operator's CPU time and memory while nothing changes, alone or compared with the commit of `--against`.
 
-Both sources run at the same time, each with its own servers, so that the machine's noise affects both. The four
+Two sources run at the same time, each with its own servers, so that the machine's noise affects both. The four
 workloads also run at the same time, because they mostly wait.
 
 The LDAP backends use a real OpenLDAP over TLS, and the OIDC backends a simulated provider over TLS. Both have a stub
 Keystone, and are measured for one probe interval. The other two workloads are the steady states of the benchmarks
-`cinder` and `resync`. Memory is the RSS at the end, or its peak for Cinder. Release 0.4.0 had no health verdicts.
+`cinder` and `resync`. Memory is the RSS at the end, or its peak for Cinder.
 """
 
 import asyncio
@@ -32,7 +32,6 @@ from bench.keystone import converge, sign_on
 from bench.pocketid import resync
 from moorage.core.meta import JsonObject
 
-BASELINE = "681f8c6"
 MAX_GROWTH = 1.1
 PROBE_INTERVAL = 120.0
 
@@ -45,11 +44,18 @@ class Usage(NamedTuple):
 
 
 def measure(plan: Plan) -> list[Row]:
-    return compare(plan, BASELINE, "0.4.0", plan.long_repetitions)
+    counts = {label: plan.count(full_count) for label, (_, full_count) in WORKLOADS.items()}
+    found = _round([subprocesses.ROOT], counts, plan.folder)
+
+    rows = []
+    for (label, _), usage in found.items():
+        result = f"{usage.cpu:.1f}% of a core, {usage.rss:.0f} MiB"
+        rows.append(Row(f"steady CPU and memory with {counts[label]} {label}", result, "-", result, "-", None))
+    return rows
 
 
-def compare(plan: Plan, commit: str, name: str, pairs: int) -> list[Row]:
-    """Compare the working tree with a commit, which the rows call `name`."""
+def compare(plan: Plan, commit: str, pairs: int) -> list[Row]:
+    """Compare the working tree with a commit."""
     roots = (subprocesses.ROOT, commits.extract(commit, plan.folder / "checkout"))
     for root in roots:
         commits.compile_sources(root)
@@ -60,7 +66,7 @@ def compare(plan: Plan, commit: str, name: str, pairs: int) -> list[Row]:
     rows = []
     for label, count in counts.items():
         ours, baseline = ([found[label, root] for found in rounds] for root in roots)
-        rows += _rows(f"{count} {label}, against {name}", ours, baseline)
+        rows += _rows(f"{count} {label}, against {commit}", ours, baseline)
     return rows
 
 

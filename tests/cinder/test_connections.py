@@ -9,9 +9,9 @@ from tests.keystone.service import optional_apis
 
 from moorage.cinder import SYSTEM
 from moorage.cinder.secret_warnings import find_secret_warnings
-from moorage.cinder.service import queues
-from moorage.cinder.service.conf import config_files, overridden
-from moorage.cinder.service.transport import read_transport
+from moorage.cinder.service.config.conf import config_files, overridden
+from moorage.cinder.service.connections import queues
+from moorage.cinder.service.connections.transport import read_transport
 from moorage.cinder.types.service import KIND, Messaging
 from moorage.cinder.workload.baseline import ANNOTATION, baseline_of
 from moorage.core.secret_data import SecretFault, secret_data

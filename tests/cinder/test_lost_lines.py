@@ -3,8 +3,8 @@
 import pytest
 from tests.cinder.harness import CINDER, deployed, example
 
-from moorage.cinder.service import policy_defaults
-from moorage.cinder.service.conf import config_files
+from moorage.cinder.service.config import policy_defaults
+from moorage.cinder.service.config.conf import config_files
 from moorage.cinder.types.service import KIND
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.core.edits import FORCE_ROLLOUT, held_change_of

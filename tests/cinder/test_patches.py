@@ -13,7 +13,7 @@ from tests.keystone.folders import CASES, plain
 from moorage.cinder import SYSTEM
 from moorage.cinder.scripts.patches import memory_guards
 from moorage.cinder.scripts.patches.patching import Mismatch, add, uses, wrap
-from moorage.cinder.service.conf import config_files
+from moorage.cinder.service.config.conf import config_files
 from moorage.cinder.types.service import KIND
 from moorage.render.ini import read_ini
 from moorage.runtime.manifests.offline import lint

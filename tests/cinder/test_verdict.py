@@ -6,7 +6,7 @@ import pytest
 from tests.cinder.harness import BACKEND, BACKUP_BACKEND, CINDER, deployed, with_storage
 
 from moorage.app.resources.status import state_of
-from moorage.cinder.service import api_probe
+from moorage.cinder.service.health import api_probe
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.cli import status

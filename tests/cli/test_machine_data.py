@@ -183,7 +183,7 @@ def test_a_restart_keeps_its_ports_and_notifies_systemd(listens_after_start):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind("")  # Linux chooses an abstract address
         manager.settimeout(30)
-        assert listens_after_start(port, NOTIFY_SOCKET=f"@{manager.getsockname()[1:].decode()}")
+        assert listens_after_start(port, "--no-exact", NOTIFY_SOCKET=f"@{manager.getsockname()[1:].decode()}")
         assert manager.recv(64) == b"READY=1"
 
 

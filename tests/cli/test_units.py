@@ -126,18 +126,8 @@ def test_removal_from_a_handwritten_unit_closes_the_port(machine, tmp_path):
     assert machine.serves(machine.by_hand(), **systemd) == set()
 
 
-@pytest.mark.acceptance
-def test_unit_of_0_4_inherits_only_published_ports(machine):
-    machine.remember(PUBLISH, file="published.json")
-
-    assert machine.serves(machine.released_unit()) == {PUBLISH}
-    assert machine.serves(machine.by_hand(METRICS)) == {METRICS, PUBLISH}
-    assert machine.serves(machine.released_unit()) == {PUBLISH}
-
-
-@pytest.mark.acceptance
-def test_unit_of_0_5_keeps_the_remembered_options(machine):
+@pytest.mark.slow
+def test_unit_with_neither_flag_gets_only_its_own_options(machine):
     machine.remember(METRICS, PUBLISH)
 
-    assert machine.serves(machine.released_unit()) == {METRICS, PUBLISH}
-    assert machine.serves(machine.released_unit()) == {METRICS, PUBLISH}
+    assert machine.serves(machine.released_unit(METRICS)) == {METRICS}

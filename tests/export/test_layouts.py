@@ -30,7 +30,7 @@ from tests.export.manifests import (
 )
 from tests.keystone.external import federated
 
-from moorage.app.export import kolla_ansible, openstack_helm
+from moorage.app.export import kolla_ansible
 from moorage.app.export.manifests import to_yaml
 
 DOMAIN_FILE = "/etc/keystone/domains/keystone.planetexpress.conf"
@@ -178,16 +178,6 @@ def test_helm_values_replace_no_list(tmp_path):
     for path in ("secrets/keystone-values.yaml", "secrets/cinder-values.yaml", "horizon-values.yaml"):
         assert result.yaml(path).keys() == {"conf"}
         assert not has_list(result.yaml(path))
-
-
-def test_helm_warns_when_it_replaces_values_that_had_the_secrets(tmp_path):
-    result = export(tmp_path, nfs(), "openstack-helm")
-    assert not list(openstack_helm.upgrade_notes(tmp_path / "out"))
-
-    path = "secrets/cinder-values.yaml"
-    (tmp_path / "out" / path).write_bytes(result.files[path] + b"extraObjects: {}\n")
-    [note] = openstack_helm.upgrade_notes(tmp_path / "out")
-    assert path in str(note)
 
 
 @pytest.mark.parametrize("service", ["cinder_volume", "cinder_backup"])

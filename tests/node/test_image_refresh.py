@@ -108,13 +108,9 @@ def test_doctor_shows_the_age_and_the_fix(store, tmp_path):
     assert "--refresh-images" in check["detail"]
 
 
-@pytest.mark.parametrize(
-    ("filled", "used"), [((), "own"), (("xdg/moorage",), "xdg/moorage"), (("xdg/moorage", "own"), "own")]
-)
-def test_moorage_cache_moves_images_unless_only_the_default_has_some(tmp_path, monkeypatch, filled, used):
+def test_moorage_cache_moves_the_images(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "xdg"))
     monkeypatch.setenv("MOORAGE_CACHE", str(tmp_path / "own"))
-    for name in filled:
-        (tmp_path / name / "images").mkdir(parents=True)
+    (tmp_path / "xdg/moorage/images").mkdir(parents=True)
 
-    assert default_cache() == tmp_path / used / "images"
+    assert default_cache() == tmp_path / "own" / "images"

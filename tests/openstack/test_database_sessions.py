@@ -6,7 +6,7 @@ import pytest
 from tests.cinder.harness import example
 from tests.keystone.service import given
 
-from moorage.cinder.service import conf as cinder_conf
+from moorage.cinder.service.config import conf as cinder_conf
 from moorage.cinder.types import service as cinder_types
 from moorage.keystone.service.config import conf as keystone_conf
 from moorage.keystone.types import service as keystone_types

@@ -7,7 +7,7 @@ import pytest
 from tests.openstack.rendered_examples import linted
 
 from moorage.app.offline.lint import lint_manifests
-from moorage.cinder.service import conf as cinder_conf
+from moorage.cinder.service.config import conf as cinder_conf
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.keystone.service.config import conf as keystone_conf
 from moorage.keystone.types.service import KIND as KEYSTONE

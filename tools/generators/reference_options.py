@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from moorage.cinder.backend import admission, options
 from moorage.cinder.backup_backend import options as backup_options
-from moorage.cinder.service import extra_config
+from moorage.cinder.service.config import option_rules
 from moorage.keystone.backend.settings.ldap import variant
 from moorage.keystone.backend.settings.ldap.options import WRITABLE
 
@@ -21,7 +21,7 @@ def page() -> Iterator[str]:
 
     yield "## Cinder\n"
     yield "In `spec.extraConfig`. Its section `backend_defaults` may not set the options of a CinderBackend either.\n"
-    yield _table({f"[{section}] {name}": why for (section, name), why in extra_config.DENIED.items()})
+    yield _table({f"[{section}] {name}": why for (section, name), why in option_rules.DENIED.items()})
 
 
 def _ldap() -> Iterator[str]:

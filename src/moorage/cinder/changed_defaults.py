@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from moorage.core.changed_defaults import ChangedDefault
 
-from .service import policy_defaults
+from .service.config import policy_defaults
 from .types.service import CinderSpec
 
 

@@ -18,17 +18,17 @@ from . import ceph
 from .backend import manifests as backend_manifests
 from .backend.render import Unrenderable, render_files
 from .indices import parent_key
-from .service import manifests
-from .service.attached import AttachedBackend
-from .service.autoscaling import vertical_autoscalers
-from .service.backup import BackupFiles, backup_deployment, backup_files
-from .service.backup_target import BackupTarget, backup_target
-from .service.connections import trials_of
-from .service.credentials import Secrets, secret_names
-from .service.migration import migration_secret
-from .service.network import network_policy
+from .service.backends.attached import AttachedBackend
+from .service.backends.migration import migration_secret
+from .service.backends.storage_access import MountedFiles, storage_access
+from .service.backup.render import BackupFiles, backup_deployment, backup_files
+from .service.backup.target import BackupTarget, backup_target
+from .service.connections.credentials import Secrets, secret_names
+from .service.connections.trials import trials_of
+from .service.pods import manifests
+from .service.pods.autoscaling import vertical_autoscalers
+from .service.pods.network import network_policy
 from .service.render import SharedObjects, render_shared
-from .service.storage_access import MountedFiles, storage_access
 from .types.backend import KIND as BACKEND
 from .types.backend import CinderBackend
 from .types.backup_backend import KIND as BACKUP_BACKEND

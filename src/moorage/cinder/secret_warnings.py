@@ -10,8 +10,8 @@ from moorage.core.meta import JsonObject, Key, key_of, text_at
 from moorage.core.secret_data import SecretFault, as_stored
 
 from . import ceph
-from .service.credentials import Secrets, database_password_fault, secret_names
-from .service.transport import UnusableTransport, read_transport
+from .service.connections.credentials import Secrets, database_password_fault, secret_names
+from .service.connections.transport import UnusableTransport, read_transport
 from .types.service import KIND as CINDER
 from .types.service import CinderSpec
 

@@ -95,7 +95,7 @@ def command(
     from moorage.app.machine.prerequisites import warn_about_machine
     from moorage.app.machine.run import IMAGES, run_machine
     from moorage.app.machine.systemd import COMMAND, is_started_by_unit, unit
-    from moorage.cli.up_options import for_older_unit, given_options, options_to_print, with_remembered
+    from moorage.cli.up_options import for_unit, given_options, options_to_print, with_remembered
 
     folder = choose_data(data, follow_kubeconfig=False)
     given = given_options(folder, values)
@@ -128,5 +128,5 @@ def command(
         click.echo(f"kubeconfig: {folder / 'kubeconfig'}")
     else:
         warn_about_machine(folder)
-        read_options = for_older_unit if exact is None and is_started_by_unit() else with_remembered
+        read_options = for_unit if exact is None and is_started_by_unit() else with_remembered
         run_machine(folder, partial(read_options, folder, given, replaced))

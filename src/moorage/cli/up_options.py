@@ -9,9 +9,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from moorage.app.machine.older_units import inheritable, inheritable_next
 from moorage.app.machine.remembered_options import (
-    NAMES,
     RECORD,
     OptionValues,
     Remembered,
@@ -60,20 +58,12 @@ def with_remembered(data: Path, given: OptionValues, replaced: Collection[str]) 
     return replace(_parse(data, options), to_remember=options, names_earlier_ports=not knows_ports)
 
 
-def for_older_unit(data: Path, given: OptionValues, replaced: Collection[str]) -> UpOptions:
-    """Build the options of a unit that lacks `--exact`."""
-    allowed = inheritable(data)
-    excluded = {*replaced, *(name for name in NAMES if name not in allowed)}
-    inherited = remembered_options(data, excluded)
-    options = with_remembered(data, given, excluded)
-
-    if left_out := shlex.join(as_arguments(remembered_options(data, {*replaced, *allowed}).reused)):
+def for_unit(data: Path, given: OptionValues, replaced: Collection[str]) -> UpOptions:
+    """Build the options of a unit that has neither `--exact` nor `--no-exact`. It gets only its own."""
+    if left_out := shlex.join(as_arguments(remembered_options(data, replaced).reused)):
         print_warning(f"these options of the previous start are off, because the unit lacks them: {left_out}")
-    if inherited.reused:
-        command = shlex.join(["moorage", "up", f"--data={data}", "--print-unit"])
-        print_warning(f"the unit does not show the reused options, and a restore drops some; replace it: {command}")
 
-    return replace(options, unit_inherits=inheritable_next(inherited, given))
+    return with_remembered(data, given, NAMES)
 
 
 def options_to_print(data: Path, given: OptionValues, replaced: Collection[str]) -> OptionValues:

@@ -136,10 +136,6 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
         if not ctx.keystone.clock.is_confirmed():
             warn("keystone.auth_url: the clocks of its servers differ, so nothing expires. Synchronize them")
 
-        for optional_read in (ctx.keystone.endpoint_filter, ctx.keystone.groups):
-            if warning := await optional_read.warning():
-                warn(warning)
-
         await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
         passed("policy")
 

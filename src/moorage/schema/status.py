@@ -4,6 +4,7 @@ from typing import Any, Final, Literal, Protocol
 
 from moorage.core.edits import HeldChange
 
+from .migrations import held_objections
 from .model import Model, field
 from .rule import Column
 
@@ -91,8 +92,7 @@ def stored_rejection(status: GatedStatus, revision: str, settings: str = "") -> 
     """Return the hold of settings that have failed a test. Give `settings` if other edits change their revision."""
     settings = settings or revision
     found: list[ObjectionStatus] = [item for item in status.rejections or () if item.settings == settings]
-    if status.held_change:  # release 0.5 and its CRDs have only this
-        found += (item for item in status.held_change.each if item.revision == revision)
+    found += held_objections(status, revision)
     if not found:
         return None
 

@@ -17,7 +17,6 @@ from moorage.delegation.admin import stacks
 from moorage.delegation.grants.lifecycle import recheck
 from moorage.delegation.grants.repository import IN_GRACE, record_key
 from moorage.delegation.maintenance import maintain
-from moorage.delegation.server import check
 from moorage.delegation.store.base import Transaction
 
 pytestmark = [pytest.mark.e2e, pytest.mark.filterwarnings("ignore:.*[Ii]nflux")]
@@ -142,19 +141,14 @@ async def test_removing_a_permanent_role_disables(service, cloud, user, source):
 
 
 async def test_unreadable_groups_never_disable(service, proxy, user):
-    proxy.respond("/groups", 403, {"error": {"code": 403, "title": "Forbidden", "message": "not authorized"}})
-    warnings = []
-    await check(service.ctx.config, lambda _: None, warnings.append)
-    assert any("identity:list_groups_for_user" in warning for warning in warnings)
-
     grant = await service.grant(user)
-    assert "direct role assignment" in grant["notice"]
     user.stay_away()
     assert await refused(service, grant) == LAPSED
 
-    proxy.respond("/groups", 500, {})
-    assert (await service.redeem(grant)).status == 503
-    assert await state(service, grant) == LAPSED
+    for status in (403, 500):
+        proxy.respond("/groups", status, {"error": {"code": status, "title": "Refused", "message": "no"}})
+        assert (await service.redeem(grant)).status == 503
+        assert await state(service, grant) == LAPSED
 
 
 async def test_creation_reports_the_lapse(service, cloud, user):

@@ -9,6 +9,7 @@ from tests.delegation.catalogs import assert_catalogs_match_keystones, delegated
 from tests.delegation.harness import running_service
 from tests.real.delegation.cloud import running_cloud
 
+from moorage.core.errors import InputError
 from moorage.delegation.server import check
 
 pytestmark = pytest.mark.e2e
@@ -37,15 +38,15 @@ async def test_keystone_may_hide_everything_from_unfiltered_projects(tmp_path):
             await assert_catalogs_match_keystones(service)
 
 
-async def test_older_policy_gives_the_whole_catalog_and_a_warning(service, cloud):
+@pytest.mark.parametrize("rule", ["identity:list_endpoints_for_project", "identity:list_groups_for_user"])
+async def test_check_names_a_read_that_the_policy_denies(service, cloud, rule):
     policy = cloud.server.folder / "etc/policy.yaml"
     current = policy.read_text()
-    policy.write_text(re.sub(r'"identity:list_endpoints_for_project".*\n', "", current))
+    policy.write_text(re.sub(rf'"{rule}".*\n', "", current))
 
     try:
-        assert cloud.services["image"] in await delegated_catalog(service, cloud.bob)
-        [warning] = await warnings(service)
-        assert "identity:list_endpoints_for_project" in warning
+        with pytest.raises(InputError, match=rule):
+            await warnings(service)
     finally:
         policy.write_text(current)
 

@@ -18,11 +18,8 @@ def rsa_key(bits, exponent=65537):
     return {"kid": "rsa", "kty": "RSA", "n": int_to_base64(2**bits - 1), "e": int_to_base64(exponent)}
 
 
-WITH_WORKLOADS = {"X-Include-Workloads": "true"}
-
-
-async def listed(node, user, headers=WITH_WORKLOADS, **query):
-    response = await node.request("GET", "/v4/service-grants", token=user.token, headers=headers, params=query)
+async def listed(node, user, **query):
+    response = await node.request("GET", "/v4/service-grants", token=user.token, params=query)
     return {item["id"] for item in response["service_grants"]}
 
 
@@ -169,15 +166,15 @@ async def test_members_see_only_their_projects_workload_grants(node, facts, ada,
         assert (await node.show(csi, token=outsider.token)).status == 404
 
 
-async def test_older_clients_get_no_grantee_that_they_cannot_read(node, ada, cluster):
+async def test_a_list_includes_grants_to_workloads(node, ada, cluster):
     await node.register()
     to_service = await node.grant(ada)
     csi = await grant(node, ada, cluster.grantee())
 
-    assert await listed(node, ada, headers={}) == {to_service["id"]}
-    assert await listed(node, ada, headers={}, grantee_name="csi") == set()
-    assert await listed(node, ada, headers={}, workload="csi") == {csi["id"]}
-    assert await listed(node, ada, headers={}, grantee_type="workload") == {csi["id"]}
+    assert await listed(node, ada) == {to_service["id"], csi["id"]}
+    assert await listed(node, ada, grantee_name="csi") == {csi["id"]}
+    assert await listed(node, ada, workload="csi") == {csi["id"]}
+    assert await listed(node, ada, grantee_type="workload") == {csi["id"]}
 
 
 async def test_pages_cover_both_kinds_of_grant(node, ada, cluster):
@@ -187,7 +184,7 @@ async def test_pages_cover_both_kinds_of_grant(node, ada, cluster):
     ids = []
     path = "/v4/service-grants?limit=2"
     while path:
-        page = await node.request("GET", path.removeprefix(node.public), token=ada.token, headers=WITH_WORKLOADS)
+        page = await node.request("GET", path.removeprefix(node.public), token=ada.token)
         ids += [item["id"] for item in page["service_grants"]]
         path = page["links"]["next"]
 

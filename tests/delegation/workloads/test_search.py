@@ -36,8 +36,7 @@ async def cloud(restart, facts, cluster, tmp_path):
             grants[f"{user.id}-job"] = await grant(node, user, {"name": "job", "issuer": "ci", "subject": "job"})
 
         async def search(user, **query):
-            headers = {"X-Include-Workloads": "true"}
-            page = await node.request("GET", "/v4/service-grants", token=user.token, headers=headers, params=query)
+            page = await node.request("GET", "/v4/service-grants", token=user.token, params=query)
             ids = {item["id"] for item in page["service_grants"]}
             return {name for name, item in grants.items() if item["id"] in ids}, page["complete"]
 

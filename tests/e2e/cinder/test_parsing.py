@@ -11,7 +11,7 @@ from tests.real.ports import free_port
 from tests.real.rabbitmq import rabbitmq
 
 from moorage.app.machine.run import IMAGES
-from moorage.cinder.service.transport import Broker, Transport, UnusableTransport, read_transport
+from moorage.cinder.service.connections.transport import Broker, Transport, UnusableTransport, read_transport
 from moorage.cinder.types.service import Messaging
 from moorage.core.secret_data import as_stored
 from moorage.node.images.store import ImageStore, default_cache

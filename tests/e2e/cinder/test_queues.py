@@ -10,7 +10,7 @@ from tests.real.glance import environment
 from tests.real.rabbitmq import AS_4_3, VERSION_4, rabbitmq
 
 from moorage.cinder import scripts
-from moorage.cinder.service.conf import config_files
+from moorage.cinder.service.config.conf import config_files
 from moorage.cinder.types.service import KIND
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]

@@ -12,7 +12,7 @@ from tests.real.certificates import Authority
 from tests.real.clusters import DEBIAN_13, RABBITMQ_4_3, rabbitmq_cluster
 
 from moorage.app.machine.run import IMAGES
-from moorage.cinder.service.conf import config_files
+from moorage.cinder.service.config.conf import config_files
 from moorage.cinder.types.service import KIND
 from moorage.node.images.store import ImageStore, default_cache
 

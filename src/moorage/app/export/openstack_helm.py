@@ -4,9 +4,7 @@ Helm merges maps but replaces lists, and deletes the objects that a replaced `ex
 only maps. The Secrets are a manifest of their own, and the cloud's owner appends the mounts to their own lists.
 """
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from pathlib import Path
+from collections.abc import Sequence
 from typing import Final
 
 from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
@@ -14,12 +12,11 @@ from moorage.cinder.export import VolumeBackend
 from moorage.core.meta import JsonObject
 from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import encode
-from moorage.runtime.manifests.files import Note
 
 from . import conflicts, horizon_parts, identity_parts, volume_parts
 from .current.deployment import Deployment
 from .manifests import federation_objects, mount, revision, secret, to_yaml, volume
-from .model import SECRETS, Cloud, Conflict, File, Output, Step
+from .model import Cloud, Conflict, File, Output, Step
 from .reasons import Reason
 
 _DOMAINS: Final = "moorage-keystone-domains"
@@ -28,7 +25,7 @@ _INCLUDE: Final = "moorage-keystone-include"
 _CEPH: Final = "moorage-cinder-ceph"
 _APACHE_DIR: Final = "/etc/apache2/conf-enabled"
 _KEEP: Final = {"helm.sh/resource-policy": "keep"}
-"""Exports of 0.3.0 made these Secrets part of the release, so the next upgrade would delete them."""
+"""Keeps `helm upgrade` from deleting these Secrets if the release has ever included them."""
 
 
 def layout(cloud: Cloud) -> Output:
@@ -47,14 +44,6 @@ def layout(cloud: Cloud) -> Output:
         names = ",".join(backend.name for backend in cloud.volumes)
         yield Step(f"Append {names} to conf.cinder.DEFAULT.enabled_backends in your own values. Its default is rbd1.")
     yield from volume_parts.volume_steps(cloud.volumes, cloud.current)
-
-
-def upgrade_notes(out: Path) -> Iterator[Note]:
-    """Warn those who are about to replace the self-contained values of 0.3.0."""
-    for path in sorted((out / SECRETS).glob("*-values.yaml")):
-        with suppress(OSError):
-            if b"\nextraObjects:" in path.read_bytes():
-                yield Note(str(path), "no longer has the Secrets and mounts; follow the steps before `helm upgrade`")
 
 
 def _values_file(chart: str, conf: JsonObject) -> File:

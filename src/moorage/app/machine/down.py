@@ -30,7 +30,7 @@ def stop_machine(data: Path, timeout: float) -> bool:
     except DataInUse:
         if machines:  # the next user of the directory has taken it already
             return True
-        why = "is in use by a backup, a restore or `moorage up` of an older release"
+        why = "is in use by a backup, a restore or another `moorage up`"
         raise DataInUse(str(data), why, "Wait for it to finish, or stop it with Ctrl-C or SIGTERM") from None
     return bool(machines or pods)
 

@@ -21,7 +21,7 @@ type OptionValues = dict[str, list[str]]
 
 RECORD: Final = "options.json"
 _OLD_RECORD: Final = "published.json"
-"""Release 0.4 remembers only `--publish`, in the same format."""
+"""A record with only `--publish`, in the same format. The next start replaces it."""
 _PORTABLE: Final = ("history", "log-level", "probe-interval")
 NAMES: Final = ("publish", "allow-private-networks", "port", "metrics-bind", "image", "nfs-mount", *_PORTABLE)
 

@@ -19,7 +19,6 @@ from moorage.app.backup.unfinished import refuse_unfinished_restore
 from moorage.app.machine.address_claim import claim_addresses
 from moorage.app.machine.data_lock import lock_data
 from moorage.app.machine.local_connection import local_connection
-from moorage.app.machine.older_units import record_inheritable
 from moorage.app.machine.recovery import await_working, expected_resources
 from moorage.app.machine.remembered_options import (
     OptionValues,
@@ -87,7 +86,6 @@ class UpOptions:
     publications: tuple[Publication, ...] = ()
     probe_interval: float = INTERVAL
     to_remember: OptionValues = field(default_factory=dict)
-    unit_inherits: set[str] | None = None
     """For a unit without `--exact`, the remembered options that its next start may use."""
     names_earlier_ports: bool = False
     """Whether to warn about ports that were published before, of which there is no record."""
@@ -314,8 +312,6 @@ async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, op
 def _remember(options: UpOptions) -> None:
     try:
         remember_options(options.data, options.to_remember)
-        if options.unit_inherits is not None:
-            record_inheritable(options.data, options.unit_inherits)
     except OSError as error:
         click.echo(f"warning: the next start needs its options again: {error.filename}: {error.strerror}", err=True)
 

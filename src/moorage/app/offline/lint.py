@@ -281,7 +281,7 @@ def _suspect_combinations(result: LintResult) -> Iterator[tuple[str, Key, str]]:
     """Import a system only if the input has one of its kinds."""
     kinds = {obj["kind"] for obj in result.admitted}
     if kinds & _CINDER_KINDS:
-        from moorage.cinder.service import combinations
+        from moorage.cinder.service.backends import combinations
 
         yield from combinations.find_warnings(result.admitted)
     if any(value_at(obj, "spec", "policyOverrides", "configMapRef") for obj in result.admitted):

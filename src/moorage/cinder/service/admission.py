@@ -4,6 +4,12 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from moorage.cinder.scripts.patches.catalog import PATCHES
+from moorage.cinder.service.config import option_rules
+from moorage.cinder.service.connections import queues
+from moorage.cinder.service.connections.transport import vhost_fault
+from moorage.cinder.service.holds import invariants
+from moorage.cinder.service.holds.edits import edit_warnings
+from moorage.cinder.service.upgrade.path import path_fault
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import check_addresses, check_ceph_pool
 from moorage.cinder.workload.memory import conversion_warnings
@@ -19,11 +25,6 @@ from moorage.openstack.releases import release_of_tag
 from moorage.openstack.types import Deployment
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
-
-from . import extra_config, invariants, queues
-from .edits import edit_warnings
-from .transport import vhost_fault
-from .upgrade.path import path_fault
 
 MAX_NAME: Final = 43
 """The name of the CronJob `<name>-db-purge` may have 52 characters."""
@@ -41,7 +42,7 @@ def default(obj: JsonObject) -> JsonObject:
 def validate(review: Review) -> Verdict:
     cinder = KIND.parse({**review.object, "status": None})
     found = [finding for rule in RULES for finding in rule(cinder)]
-    found += extra_config.check(cinder, review.old)
+    found += option_rules.check(cinder, review.old)
     found += KIND.structural.duplicates({"spec": review.object["spec"]})
     if review.old is None:
         return to_verdict([*_check_name(cinder.metadata.name), *found])

@@ -4,6 +4,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorage.cinder import metrics
+from moorage.cinder.service.state import Action, CinderState, Plan
 from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.names import BACKUP
 from moorage.core.meta import JsonObject, key_of
@@ -12,8 +13,6 @@ from moorage.runtime import children
 from moorage.runtime.children import HandOver, Prune, Remove, TakeOver
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import prune
-
-from .state import Action, CinderState, Plan
 
 
 async def apply(ctx: ReconcileContext, state: CinderState, plan: Plan) -> CinderState:

@@ -5,6 +5,12 @@ from functools import partial
 from typing import Final
 
 from moorage.cinder import indices
+from moorage.cinder.service.apply import apply
+from moorage.cinder.service.connections.credentials import secret_names
+from moorage.cinder.service.decide import decide
+from moorage.cinder.service.observe import PURGE_JOBS, observe
+from moorage.cinder.service.report import report
+from moorage.cinder.service.state import CinderState, Plan
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, PROFILE, parse_cinder
@@ -18,13 +24,6 @@ from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.pruning_guard import PruningGuard
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, declared_change, owned
-
-from .apply import apply
-from .credentials import secret_names
-from .decide import decide
-from .observe import PURGE_JOBS, observe
-from .report import report
-from .state import CinderState, Plan
 
 _WITH_SECRET: Final = "cinder/with-secret"  # noqa: S105 - the name of an index
 _WITH_POLICY: Final = "cinder/with-policy"

@@ -7,6 +7,19 @@ backup service and the API, in that order; then migrate the data and restart the
 
 from typing import Final
 
+from moorage.cinder.service.adoption import database as adoption
+from moorage.cinder.service.backends.decide import backends_projected, migration, orphans_removed, volume_services
+from moorage.cinder.service.backup.render import BackupFiles, backup_deployment, mounts_files
+from moorage.cinder.service.backup.status import backup_job_names, missing_host_mount, monitor_fault, storage_hold
+from moorage.cinder.service.connections import decide as decide_trials
+from moorage.cinder.service.health.verdict import request_failure
+from moorage.cinder.service.holds import invariants
+from moorage.cinder.service.pods import manifests
+from moorage.cinder.service.pods.network import held_egress, network_policy
+from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.state import CinderState, Plan, RuleResult
+from moorage.cinder.service.upgrade import gate, trial
+from moorage.cinder.service.upgrade.path import path_fault
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload.availability import has_ready_pod
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
@@ -29,17 +42,6 @@ from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.failures.pod_failures import with_rollout_causes
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
 from moorage.runtime.projection import KEEP, replaced, rolled_out
-
-from . import adoption, decide_trials, invariants, manifests
-from .backup import BackupFiles, backup_deployment, mounts_files
-from .backup_status import backup_job_names, missing_host_mount, monitor_fault, storage_hold
-from .decide_backends import backends_projected, migration, orphans_removed, volume_services
-from .network import held_egress, network_policy
-from .render import SharedObjects
-from .state import CinderState, Plan, RuleResult
-from .upgrade import gate, trial
-from .upgrade.path import path_fault
-from .verdict import request_failure
 
 _POLL: Final = 10.0
 

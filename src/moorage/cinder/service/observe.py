@@ -7,6 +7,22 @@ from typing import Final
 from moorage.cinder import ceph, indices, metrics
 from moorage.cinder.backend.manifests import mounted_secret
 from moorage.cinder.scripts.monitors.stored_data import BACKUPS
+from moorage.cinder.service.backends.attached import AttachedBackend
+from moorage.cinder.service.backends.storage_access import MountedFiles, storage_access
+from moorage.cinder.service.backup.change import RunningTarget, access_to, running_target
+from moorage.cinder.service.backup.render import BackupFiles, backup_files, backup_secret
+from moorage.cinder.service.backup.status import backup_job_names
+from moorage.cinder.service.backup.target import BackupTarget, backup_target
+from moorage.cinder.service.connections import queues
+from moorage.cinder.service.connections import trials as connections
+from moorage.cinder.service.connections.credentials import Secrets, secret_names
+from moorage.cinder.service.health.api_probe import api_health, probe_api
+from moorage.cinder.service.health.findings import CinderFindings, cinder_findings
+from moorage.cinder.service.pods import manifests
+from moorage.cinder.service.pods.autoscaling import vertical_autoscalers
+from moorage.cinder.service.render import render_shared
+from moorage.cinder.service.state import CinderState
+from moorage.cinder.service.upgrade.candidate import TRIAL, Candidate, candidate_of
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, Cinder, parse_cinder
@@ -45,21 +61,6 @@ from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import SERVING, job_name
 from moorage.runtime.projection import rolled_out
-
-from . import connections, manifests, queues
-from .api_probe import api_health, probe_api
-from .attached import AttachedBackend
-from .autoscaling import vertical_autoscalers
-from .backup import BackupFiles, backup_files, backup_secret
-from .backup_change import RunningTarget, access_to, running_target
-from .backup_status import backup_job_names
-from .backup_target import BackupTarget, backup_target
-from .credentials import Secrets, secret_names
-from .findings import CinderFindings, cinder_findings
-from .render import render_shared
-from .state import CinderState
-from .storage_access import MountedFiles, storage_access
-from .upgrade.candidate import TRIAL, Candidate, candidate_of
 
 PURGE_JOBS: Final = "cinder/purge-jobs"
 """Jobs by the UID of their CronJob."""

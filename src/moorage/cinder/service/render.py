@@ -3,6 +3,11 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from moorage.cinder.service.config import delegation, policy_defaults
+from moorage.cinder.service.config.conf import config_files, policy_rules
+from moorage.cinder.service.connections.credentials import POLL, Credentials, Secrets
+from moorage.cinder.service.connections.trials import BROKER, Trials
+from moorage.cinder.service.holds.edits import kept_lines
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.scripts import scripts_bundle
@@ -16,12 +21,6 @@ from moorage.openstack.trial.connection import Unusable
 from moorage.openstack.trial.decide import served_suffix
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project
-
-from . import delegation, policy_defaults
-from .conf import config_files, policy_rules
-from .connections import BROKER, Trials
-from .credentials import POLL, Credentials, Secrets
-from .edits import kept_lines
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,19 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from moorage.cinder.service.backends.combinations import backup_export_warnings, migration_warnings
+from moorage.cinder.service.backends.decide import MAX_LISTED
+from moorage.cinder.service.backup.render import BackupFiles, mounts_files
+from moorage.cinder.service.backup.status import backup_check, held_backup_change
+from moorage.cinder.service.config import policy_defaults
+from moorage.cinder.service.config.conf import overridden
+from moorage.cinder.service.connections.decide import database_tested
+from moorage.cinder.service.decide import GROUPS
+from moorage.cinder.service.health import verdict
+from moorage.cinder.service.holds.held import held_change
+from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.state import CinderState
+from moorage.cinder.service.upgrade import gate, trial
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.findings import summarize
@@ -26,19 +39,6 @@ from moorage.openstack.trial.decide import REASONS as TRIAL_REASONS
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
-
-from . import policy_defaults, verdict
-from .backup import BackupFiles, mounts_files
-from .backup_status import backup_check, held_backup_change
-from .combinations import backup_export_warnings, migration_warnings
-from .conf import overridden
-from .decide import GROUPS
-from .decide_backends import MAX_LISTED
-from .decide_trials import database_tested
-from .holds import held_change
-from .render import SharedObjects
-from .state import CinderState
-from .upgrade import gate, trial
 
 _REFUSED: Final = ("ForeignObject", "WriteRefused")
 _RELEASE_FAULTS: Final = (

@@ -5,6 +5,14 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Literal
 
+from moorage.cinder.service.backends.attached import AttachedBackend
+from moorage.cinder.service.backends.storage_access import MountedFiles, StorageAccess
+from moorage.cinder.service.backup.render import BackupFiles
+from moorage.cinder.service.backup.target import BackupTarget
+from moorage.cinder.service.connections.trials import Trials
+from moorage.cinder.service.health.findings import CinderFindings
+from moorage.cinder.service.render import SharedObjects, Unrendered
+from moorage.cinder.service.upgrade.candidate import Candidate, running_images
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
@@ -27,15 +35,6 @@ from moorage.openstack.trial.run import Run
 from moorage.openstack.types import Image
 from moorage.runtime.children import ChildAction, Create, Prune, Refusal, Remove
 from moorage.runtime.pipeline import Satisfied
-
-from .attached import AttachedBackend
-from .backup import BackupFiles
-from .backup_target import BackupTarget
-from .connections import Trials
-from .findings import CinderFindings
-from .render import SharedObjects, Unrendered
-from .storage_access import MountedFiles, StorageAccess
-from .upgrade.candidate import Candidate, running_images
 
 Step = Literal[
     "Config", "NetworkPolicy", "Bootstrap", "Database", "Scheduler", "Backup", "APIDeployment", "Orphans", "Prune",

@@ -45,7 +45,7 @@ def _filter_options(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _state(item: JsonObject) -> str:
-    paused = item.get("paused_reason")  # older servers do not send it
+    paused = item["paused_reason"]
     return item["disabled_reason"] or (f"paused: {paused}" if paused else "enabled")
 
 

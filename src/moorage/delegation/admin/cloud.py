@@ -58,7 +58,8 @@ class Cloud:
     ) -> JsonObject:
         """Call the delegation API. `path` are the segments after /v4."""
         base = self._delegation_url()
-        return self._send(method, f"{base}/v4", path, body, query, headers={"X-Include-Workloads": "true"})
+        headers = {"X-Include-Workloads": "true"}  # without it, a node of 0.8 silently omits grants to workloads
+        return self._send(method, f"{base}/v4", path, body, query, headers=headers)
 
     def collect(self, collection: str, *path: str, query: JsonObject | None = None) -> list[JsonObject]:
         """Read every page of a list."""

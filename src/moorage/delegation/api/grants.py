@@ -55,15 +55,12 @@ async def create_grant(ctx: Context, request: web.Request) -> web.Response:
 async def list_grants(ctx: Context, request: web.Request) -> web.Response:
     """List the caller's grants and those that the caller administers. Follow `links.next` even after a short page.
 
-    Grants to workloads are listed only with the header `X-Include-Workloads: true`, or a filter that selects them.
     `complete` is false if the caller may not see every grant that could match.
     """
     query = read_query(request, GrantQuery)
     caller = await user_or_service(ctx, request)
 
-    # This is a header because older nodes refuse a query parameter that they do not know.
-    include_workloads = request.headers.get("X-Include-Workloads", "").lower() == "true"
-    grants, more = await search.list_grants(ctx, caller, query, include_workloads=include_workloads)
+    grants, more = await search.list_grants(ctx, caller, query)
 
     markers = [search.marker_of(grant, query) for grant in grants]
     views = dict(zip(markers, await _views(ctx, request, grants), strict=True))

@@ -22,15 +22,10 @@ _MAX_EXAMINED: Final = 2000
 _INDEXED_FILTERS: Final = ("grantor_user_id", "project_id", "grantee_client_id", "domain_id")
 
 
-async def list_grants(
-    ctx: Context, caller: Caller, query: GrantQuery, *, include_workloads: bool = False
-) -> tuple[list[Grant], str | None]:
+async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[list[Grant], str | None]:
     """Return a page in scan order, and the marker from which to continue if there may be more."""
     filters = _attributes(query)
     prefixes = await _listable_indexes(ctx, caller, query, filters)
-
-    # Clients of release 0.3.0 fail on a grantee that they do not know, so a caller must ask for these grants.
-    include_workloads = include_workloads or query.selects_workloads
 
     found: list[Grant] = []
     size = max(query.limit + 1, 50)
@@ -39,8 +34,6 @@ async def list_grants(
     async for ids in batches(ctx, prefixes, query, size):
         grants = [grant for grant in await ctx.grants.get_many(list(ids.values())) if _has_parties(ctx, grant, query)]
         for grant in await _filter_as_displayed(ctx, grants, query):
-            if grant.workload and not include_workloads:
-                continue
             if filters.items() <= grant.attributes().items() and await is_visible(ctx, caller, grant):
                 if len(found) == query.limit:
                     return found, marker_of(found[-1], query)

@@ -36,6 +36,8 @@ REQUIRED_READS: Final = {
     "identity:list_domain_roles": "/roles?domain_id={id}",
     "identity:list_services": "/services?type={id}",
     "identity:list_endpoints": "/endpoints?service_id={id}",
+    "identity:list_endpoints_for_project": "/OS-EP-FILTER/projects/{id}/endpoints",
+    "identity:list_groups_for_user": "/users/{id}/groups",
     "identity:get_application_credential": "/users/{id}/application_credentials/{id}",
     "identity:list_revoke_events": "/OS-REVOKE/events?since=9999-01-01",
 }

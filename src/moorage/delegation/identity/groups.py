@@ -1,6 +1,5 @@
 """Read a user's groups, and the roles that groups have on a project."""
 
-import uuid
 from collections import defaultdict
 
 from pydantic import Field
@@ -8,7 +7,7 @@ from pydantic import Field
 from moorage.delegation.errors import Unavailable
 from moorage.delegation.models import Record
 from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.errors import Forbidden, NotFound
+from moorage.openstack.identity.errors import NotFound
 from moorage.openstack.identity.requests import quoted
 
 from .models import Membership, Reference, is_complete
@@ -43,26 +42,16 @@ class Groups:
         self._guard = guard
 
     async def memberships(self, user_id: str) -> list[Membership] | None:
-        """Return None if the list is incomplete, or denied as under the policy overrides of earlier releases."""
+        """Return None if the list is incomplete."""
         async with self._guard():
             try:
                 body = await self._client.call("GET", f"/users/{quoted(user_id)}/groups")
-            except (Forbidden, NotFound) as error:
+            except NotFound as error:
                 if not error.is_keystones:
                     raise
-                return None if isinstance(error, Forbidden) else []
+                return []
 
             return _Memberships.model_validate(body).groups if is_complete(body) else None
-
-    async def warning(self) -> str | None:
-        if await self.memberships(uuid.uuid4().hex) is not None:
-            return None
-
-        return (
-            "keystone.username: the account is denied identity:list_groups_for_user, so removing a federated user from"
-            " a group only pauses their grants. Merge the output of `moorage delegation policy keystone-reader` into"
-            " Keystone's policy"
-        )
 
     async def roles_on(self, project_id: str, domain_id: str) -> dict[str, set[str]]:
         """Return role IDs by group ID, including inherited roles but not implied ones.

@@ -1,6 +1,5 @@
 """Read what Keystone would show to a token of its own: a project's endpoints, and other projects."""
 
-import uuid
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager
 from functools import lru_cache, partial
@@ -48,26 +47,14 @@ class EndpointFilter:
 
         return tied
 
-    async def warning(self) -> str | None:
-        """Explain why the filter is ignored, if it is."""
-        if await self._read(uuid.uuid4().hex) is not None:
-            return None
-
-        return (
-            "keystone.username: the account is denied identity:list_endpoints_for_project, so delegated tokens list"
-            " endpoints that Keystone hides from their project. Merge the output of"
-            " `moorage delegation policy keystone-reader` into Keystone's policy"
-        )
-
-    async def _read(self, project_id: str) -> list[Endpoint] | None:
-        """Return None if the account may not read the filter, as under the policy overrides of earlier releases."""
+    async def _read(self, project_id: str) -> list[Endpoint]:
         async with self._guard():
             try:
                 body = await self._client.call("GET", f"/OS-EP-FILTER/projects/{quoted(project_id)}/endpoints")
-            except (Forbidden, NotFound) as error:
+            except NotFound as error:
                 if not error.is_keystones:
                     raise
-                return None if isinstance(error, Forbidden) else []
+                return []
 
             return _EndpointList.model_validate(body).endpoints
 

@@ -286,7 +286,7 @@ class Spec(Model):
         None,
         doc="What happens to the LDAP configuration or identity provider when this resource is deleted."
         " Delete stops its logins and, if you state it, deletes an identity provider with its users."
-        " Release leaves the running settings."
+        " Release leaves the settings in effect."
         " Restore first returns to the settings saved at adoption. Release and Restore need an ExternalKeystone,"
         " where Release is the default for adopted settings. Otherwise logins stop, and domain.deletionPolicy decides"
         " whether federated users are deleted.",

@@ -26,11 +26,7 @@ _RETRY_AFTER = 30.0
 def default_cache() -> Path:
     """`images` in `$MOORAGE_CACHE`, by default in `$XDG_CACHE_HOME/moorage` or `~/.cache/moorage`."""
     base = os.environ.get("XDG_CACHE_HOME") or str(Path.home() / ".cache")
-    default = Path(base) / "moorage" / "images"
-    chosen = Path(os.environ.get("MOORAGE_CACHE") or default.parent).absolute() / "images"
-
-    # Releases up to 0.5.0 ignored MOORAGE_CACHE for images.
-    return default if os.path.isdir(default) and not os.path.isdir(chosen) else chosen
+    return Path(os.environ.get("MOORAGE_CACHE") or Path(base) / "moorage").absolute() / "images"
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,6 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, text_at, value_at
-from moorage.kube.errors import Forbidden
 from moorage.kube.resources import CORE_EVENTS, PVCS
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.failures.pod_failures import (
@@ -92,10 +91,7 @@ async def _setup_failure(ctx: ReconcileContext, pod: JsonObject, clean: Clean) -
 
 async def _last_event(ctx: ReconcileContext, subject: JsonObject, reasons: Collection[str]) -> JsonObject | None:
     meta = subject["metadata"]
-    try:
-        events = await ctx.client.list(CORE_EVENTS, meta["namespace"], fields=f"involvedObject.uid={meta['uid']}")
-    except Forbidden:  # a role written for an earlier release
-        return None
+    events = await ctx.client.list(CORE_EVENTS, meta["namespace"], fields=f"involvedObject.uid={meta['uid']}")
     matching = (event for event in events.items if event.get("reason") in reasons)
     return max(matching, key=lambda event: (_time(event), event.get("type") == "Warning"), default=None)
 

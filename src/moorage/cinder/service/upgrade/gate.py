@@ -6,7 +6,7 @@ A service that has been down since before the rollout is replaced but not awaite
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from moorage.cinder.service.backup_status import backup_check
+from moorage.cinder.service.backup.status import backup_check
 from moorage.cinder.service.state import CinderState
 from moorage.cinder.workload.availability import STARTING
 from moorage.cinder.workload.baseline import baseline_of

@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.cinder.ceph import has_aes256k_key
-from moorage.cinder.service.backup import BackupFiles
-from moorage.cinder.service.backup_change import access_to
-from moorage.cinder.service.manifests import DB_SYNC
+from moorage.cinder.service.backup.change import access_to
+from moorage.cinder.service.backup.render import BackupFiles
+from moorage.cinder.service.pods.manifests import DB_SYNC
 from moorage.cinder.service.render import SharedObjects
 from moorage.cinder.service.state import CinderState, Plan, RuleResult
+from moorage.cinder.service.upgrade.candidate import TRIAL, Candidate
 from moorage.cinder.workload import pods
 from moorage.cinder.workload.names import BACKUP
 from moorage.core.edits import CHANGE_HELD_BACK, HeldChange
@@ -19,8 +20,6 @@ from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.openstack.trial.job import trial_job
 from moorage.openstack.trial.run import Step, leftover
 from moorage.runtime.pipeline import NOT_APPLICABLE
-
-from .candidate import TRIAL, Candidate
 
 TESTING: Final = "TestingImage"
 _NO_DRIVER: Final = "ImageMissingDriverDependencies"

@@ -4,6 +4,8 @@ from typing import Final
 
 from moorage.cinder.catalog import option_types
 from moorage.cinder.scripts.patches import catalog as patches
+from moorage.cinder.service.config import delegation, policy_defaults
+from moorage.cinder.service.connections import queues
 from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging, QueueType
 from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.edits import HeldChange
@@ -13,8 +15,6 @@ from moorage.openstack.database_sessions import RECYCLE_SECONDS, connection_para
 from moorage.openstack.option_lists import LOUDER_LOG, UNUSED_CACHE, OwnList, rendered_list
 from moorage.openstack.options import allowed, ignored_options, normalized, unreadable_message
 from moorage.render.ini import UnsafeValue, read_ini, render_ini
-
-from . import delegation, policy_defaults, queues
 
 Sections = dict[str, dict[str, str]]
 AUTHTOKEN: Final = "keystone_authtoken"

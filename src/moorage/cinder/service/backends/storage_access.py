@@ -10,10 +10,9 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.cinder import ceph
+from moorage.cinder.service.backends.attached import AttachedBackend
 from moorage.cinder.types.backend import DEFAULT_MOUNT_OPTIONS
 from moorage.render.ini import read_ini
-
-from .attached import AttachedBackend
 
 MountedFiles = Mapping[str, Mapping[str, bytes]]
 """The data of each backend's projection Secret, by backend name."""

@@ -3,6 +3,8 @@
 from dataclasses import replace
 from typing import Final
 
+from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.cinder.workload.pods import with_defaults
@@ -18,9 +20,6 @@ from moorage.openstack.trial.connection import Connection
 from moorage.openstack.trial.database import NAME, url_of
 from moorage.openstack.trial.decide import served_suffix
 from moorage.runtime.pipeline import NOT_APPLICABLE
-
-from .render import SharedObjects
-from .state import CinderState, Plan, RuleResult
 
 _SERVED: Final = "/etc/served-database"
 """The Job's directory with the connection in use, whose records the declared database must have too."""

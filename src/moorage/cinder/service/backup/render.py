@@ -6,6 +6,10 @@ from typing import Final
 
 from moorage.cinder import ceph
 from moorage.cinder.catalog import option_types
+from moorage.cinder.service.backends.attached import AttachedBackend
+from moorage.cinder.service.backends.storage_access import MountedFiles, storage_access
+from moorage.cinder.service.backup.target import BackupTarget
+from moorage.cinder.service.connections.credentials import Secrets
 from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload import exports, memory, pods
 from moorage.cinder.workload.baseline import Baseline
@@ -19,11 +23,6 @@ from moorage.openstack.options import unreadable
 from moorage.openstack.pods import secret_volume
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, render_ini
-
-from .attached import AttachedBackend
-from .backup_target import BackupTarget
-from .credentials import Secrets
-from .storage_access import MountedFiles, storage_access
 
 _CONFIG_DIR: Final = "/etc/cinder/backup.conf.d"
 CONFIG_FILE: Final = "backup.conf"

@@ -3,6 +3,12 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from moorage.cinder.service.backup.status import held_backup_change
+from moorage.cinder.service.connections.decide import identity_progress, progress_of
+from moorage.cinder.service.decide import held_network, migration_blocker, release_fault
+from moorage.cinder.service.holds import invariants
+from moorage.cinder.service.state import CinderState
+from moorage.cinder.service.upgrade import gate, trial
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.names import SCHEDULER
 from moorage.core.conditions import Condition
@@ -10,13 +16,6 @@ from moorage.core.edits import HeldChange, combined
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.adoption.decide import objection
 from moorage.openstack.kinds import DEPLOYMENT
-
-from . import invariants
-from .backup_status import held_backup_change
-from .decide import held_network, migration_blocker, release_fault
-from .decide_trials import identity_progress, progress_of
-from .state import CinderState
-from .upgrade import gate, trial
 
 _RELEASE: Final = ("spec.openStackRelease", "spec.image")
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from moorage.cinder.service.connections import queues
 from moorage.cinder.types.service import Cinder, CinderSpec, QueueType
 from moorage.cinder.workload.pods import AUTHTOKEN_SECRET, TRANSPORT_SECRET
 from moorage.core.digest import content_hash
@@ -11,8 +12,6 @@ from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
 from moorage.openstack.database import connection_secret
 from moorage.openstack.database_tls import tls_files
-
-from . import queues
 
 Secrets = Mapping[str, JsonObject | None]
 """Secrets of the Cinder's namespace by name."""

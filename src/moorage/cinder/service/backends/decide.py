@@ -3,16 +3,15 @@
 from collections.abc import Sequence
 from typing import Final
 
+from moorage.cinder.service.backends.attached import AttachedBackend
+from moorage.cinder.service.backends.migration import migration_secret
+from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.cinder.workload.names import MIGRATION
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
 from moorage.openstack.kinds import SECRET
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
-
-from .attached import AttachedBackend
-from .migration import migration_secret
-from .state import CinderState, Plan, RuleResult
 
 MAX_LISTED: Final = 20
 """Most backends to name in a message."""

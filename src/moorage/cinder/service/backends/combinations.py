@@ -3,11 +3,10 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from moorage.cinder.service.backup.target import backup_target
 from moorage.cinder.types.service import KIND
 from moorage.cinder.workload.memory import backup_warnings
 from moorage.core.meta import JsonObject, Key, key_of, text_at
-
-from .backup_target import backup_target
 
 
 def find_warnings(admitted: Sequence[JsonObject]) -> Iterator[tuple[str, Key, str]]:

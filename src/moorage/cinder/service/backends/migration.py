@@ -3,12 +3,11 @@
 All volume pods mount one Secret, which the kubelet updates in place. An edit of one backend so restarts no other.
 """
 
+from moorage.cinder.service.backends.storage_access import StorageAccess
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.exports import LIST_KEY
 from moorage.cinder.workload.names import MIGRATION
 from moorage.core.meta import JsonObject
-
-from .storage_access import StorageAccess
 
 
 def migration_secret(cinder: Cinder, access: StorageAccess) -> JsonObject | None:

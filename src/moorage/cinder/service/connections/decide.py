@@ -2,6 +2,11 @@
 
 from dataclasses import replace
 
+from moorage.cinder.service.adoption import database as adoption
+from moorage.cinder.service.connections.credentials import POLL, password_digest
+from moorage.cinder.service.pods import manifests
+from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.state import CinderState, Plan, RuleResult
 from moorage.core.health import PROBE_AT
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
@@ -10,11 +15,6 @@ from moorage.openstack.kinds import JOB, SECRET
 from moorage.openstack.trial.connection import Connection, Unusable
 from moorage.openstack.trial.decide import TESTING, Progress, Trial, trial_suffix
 from moorage.runtime.pipeline import NOT_APPLICABLE
-
-from . import adoption, manifests
-from .credentials import POLL, password_digest
-from .render import SharedObjects
-from .state import CinderState, Plan, RuleResult
 
 
 def database_secret(state: CinderState) -> RuleResult:

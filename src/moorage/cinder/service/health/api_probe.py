@@ -9,6 +9,19 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from moorage.cinder import metrics
+from moorage.cinder.service.config.conf import AUTHTOKEN
+from moorage.cinder.service.connections.credentials import password_digest
+from moorage.cinder.service.health.verdict import (
+    API_REQUEST,
+    LOGIN_REFUSED,
+    ROLE_MISSING,
+    VALIDATION_FAILED,
+    VALIDATION_UNAVAILABLE,
+    logs_command,
+    reached_targets,
+)
+from moorage.cinder.service.pods.manifests import BOOTSTRAP
+from moorage.cinder.service.state import CinderState
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rolling_out
 from moorage.cinder.workload.baseline import Baseline, baseline_of
@@ -32,20 +45,6 @@ from moorage.render.ini import read_ini
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.lockouts import Credential
 from moorage.runtime.probes import Probe
-
-from .conf import AUTHTOKEN
-from .credentials import password_digest
-from .manifests import BOOTSTRAP
-from .state import CinderState
-from .verdict import (
-    API_REQUEST,
-    LOGIN_REFUSED,
-    ROLE_MISSING,
-    VALIDATION_FAILED,
-    VALIDATION_UNAVAILABLE,
-    logs_command,
-    reached_targets,
-)
 
 _PATH: Final = "/os-availability-zone"
 """Reads the database, needs no role, and does not grow with the number of volumes."""

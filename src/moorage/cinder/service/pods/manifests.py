@@ -3,6 +3,8 @@
 import json
 from typing import Final
 
+from moorage.cinder.service.config import delegation
+from moorage.cinder.service.config.conf import broker_ca_file
 from moorage.cinder.types.service import PROFILE, Cinder, PasswordRef
 from moorage.cinder.workload import pods
 from moorage.cinder.workload.baseline import Baseline
@@ -12,9 +14,6 @@ from moorage.core.meta import JsonObject
 from moorage.openstack import jobs, workloads
 from moorage.openstack.database import database_identity
 from moorage.openstack.pods import API, api_container
-
-from . import delegation
-from .conf import broker_ca_file
 
 DB_SYNC: Final = "db-sync"
 DB_MIGRATE: Final = "db-migrate"

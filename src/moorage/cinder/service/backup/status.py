@@ -1,5 +1,9 @@
 """Judge the backup service, and decide whether a change of its target is held back."""
 
+from moorage.cinder.service.backup.render import BackupFiles, mounts_files
+from moorage.cinder.service.health.verdict import logs_command
+from moorage.cinder.service.render import SharedObjects
+from moorage.cinder.service.state import CinderState
 from moorage.cinder.workload import empty_check, storage_check
 from moorage.cinder.workload.availability import STARTING, is_overdue, service_check
 from moorage.cinder.workload.diagnosis import DIAGNOSES
@@ -13,11 +17,6 @@ from moorage.core.secret_data import SecretFault
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.workloads import rollout_progress
 from moorage.runtime.projection import rolled_out
-
-from .backup import BackupFiles, mounts_files
-from .render import SharedObjects
-from .state import CinderState
-from .verdict import logs_command
 
 
 def backup_job_names(cinder: str) -> tuple[str, str]:

@@ -9,12 +9,11 @@ from moorage.cinder.audit.checks import find_faults, types
 from moorage.cinder.audit.placement import Fit, Request, place
 from moorage.cinder.audit.snapshot import SCHEDULER_BINARY, VOLUME_BINARY, Client, Pool, Service, Snapshot
 from moorage.cinder.audit.volume import backend_of
+from moorage.cinder.service.backends.attached import AttachedBackend
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.diagnosis import Inventory
 from moorage.cinder.workload.findings import uses_filter
 from moorage.openstack.audit.findings import Finding
-
-from .attached import AttachedBackend
 
 _MAX_PLACEMENTS: Final = 2500
 """Types times backends. Beyond that, types are left to the audit, so that a reconcile stays short."""

@@ -5,13 +5,12 @@ from typing import Final
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from moorage.cinder.service.connections.credentials import POLL, Secrets
 from moorage.cinder.types.service import PROFILE, Delegation
 from moorage.cinder.workload import pods
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.core.secret_data import secret_bytes
-
-from .credentials import POLL, Secrets
 
 _CA_FILE: Final = "delegation-ca.crt"
 _PASTE_FILE: Final = f"{PROFILE.state_dir}/api-paste.ini"

@@ -3,6 +3,8 @@
 from typing import Final
 
 from moorage.cinder.audit.placement import LACKS_ROOM, Fit
+from moorage.cinder.service.backends.attached import AttachedBackend
+from moorage.cinder.service.state import CinderState
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.availability import STARTING, has_ready_pod, is_rolling_out
 from moorage.cinder.workload.names import SCHEDULER
@@ -11,9 +13,6 @@ from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.pods import API
-
-from .attached import AttachedBackend
-from .state import CinderState
 
 API_REQUEST: Final = "APIRequest"
 LOGIN_REFUSED: Final = "ServiceUserRefused"

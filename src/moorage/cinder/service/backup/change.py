@@ -9,15 +9,14 @@ from pathlib import PurePosixPath
 from typing import Final
 
 from moorage.cinder import ceph
+from moorage.cinder.service.backup.render import CEPH_PREFIX, CONFIG_FILE, TARGET_ANNOTATION
+from moorage.cinder.service.backup.target import BLOCK, BackupTarget
 from moorage.cinder.types.backend import Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.workload.storage_check import Access
 from moorage.core.meta import JsonObject, text_at
 from moorage.openstack.types import NameRef
 from moorage.render.ini import read_ini
-
-from .backup import CEPH_PREFIX, CONFIG_FILE, TARGET_ANNOTATION
-from .backup_target import BLOCK, BackupTarget
 
 _STORAGE_OPTIONS: Final[tuple[str, ...]] = (
     "backup_ceph_conf", "backup_ceph_user", "backup_ceph_pool", "backup_share", "backup_mount_options",

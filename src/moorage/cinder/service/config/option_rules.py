@@ -6,6 +6,7 @@ from typing import Final
 
 from moorage.cinder import catalog
 from moorage.cinder.backend import options
+from moorage.cinder.service.config.conf import own_lists
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import scratch
@@ -16,8 +17,6 @@ from moorage.openstack.option_types import FALSE_WORDS
 from moorage.openstack.options import check_option, config_map_warnings, is_stored
 from moorage.schema.fielderror import forbidden, invalid
 from moorage.schema.review import Finding
-
-from .conf import own_lists
 
 _SECTION: Final = re.compile(r"[A-Za-z0-9_.-]+")
 _USE_SERVICE_USER: Final = "is a secret; use spec.serviceUser.secretRef"

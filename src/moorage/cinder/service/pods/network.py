@@ -8,18 +8,17 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from moorage.cinder import ceph
+from moorage.cinder.service.backends.attached import AttachedBackend
+from moorage.cinder.service.backends.storage_access import storage_access
+from moorage.cinder.service.backup.target import BackupTarget
+from moorage.cinder.service.connections.transport import broker_addresses
+from moorage.cinder.service.connections.trials import brokers_of
+from moorage.cinder.service.state import CinderState
 from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec
 from moorage.cinder.workload.pods import MONITOR_PORT
 from moorage.core.meta import JsonObject, text_at
 from moorage.openstack import workloads
 from moorage.openstack.kinds import NETWORK_POLICY
-
-from .attached import AttachedBackend
-from .backup_target import BackupTarget
-from .connections import brokers_of
-from .state import CinderState
-from .storage_access import storage_access
-from .transport import broker_addresses
 
 _CEPH_MONITOR_PORTS: Final = (3300, 6789)
 _CEPH_DAEMON_PORTS: Final = range(6800, 7569)

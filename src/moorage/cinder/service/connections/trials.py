@@ -4,6 +4,10 @@ import json
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from moorage.cinder.service.config.conf import AUTHTOKEN, authtoken_options, broker_ca_file
+from moorage.cinder.service.connections import queues
+from moorage.cinder.service.connections.credentials import Credentials, Secrets, database_password_fault
+from moorage.cinder.service.connections.transport import addresses_in, read_transport, vhost_fault
 from moorage.cinder.types.service import Cinder, CinderSpec, Messaging, QueueType, ServiceUser
 from moorage.cinder.workload import pods
 from moorage.cinder.workload.scripts import scripts_bundle
@@ -14,11 +18,6 @@ from moorage.openstack.trial import database
 from moorage.openstack.trial.connection import Connection, Unusable
 from moorage.openstack.trial.decide import Live, Omission, Trial, served_connection
 from moorage.openstack.trial.job import TrialCommand
-
-from . import queues
-from .conf import AUTHTOKEN, authtoken_options, broker_ca_file
-from .credentials import Credentials, Secrets, database_password_fault
-from .transport import addresses_in, read_transport, vhost_fault
 
 BROKER: Final = "broker"
 IDENTITY: Final = "identity"

@@ -1,0 +1,1 @@
+"""Take over an existing database."""

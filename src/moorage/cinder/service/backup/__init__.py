@@ -1,0 +1,1 @@
+"""The backup service and its target."""

@@ -1,0 +1,1 @@
+"""Render and check Cinder's configuration files."""

@@ -1,0 +1,1 @@
+"""Check whether the running Cinder works."""

@@ -1,0 +1,1 @@
+"""Hold back the edits of a Cinder that would harm its users."""

@@ -1,0 +1,1 @@
+"""Build the manifests of a Cinder's workloads, Jobs and network policy."""
