@@ -11,7 +11,7 @@ from moorage.openstack.external.rules import common_features
 from moorage.openstack.offline import Output, References, Rendered, identified
 from moorage.openstack.trial.connection import Connection, files_secret
 from moorage.openstack.trial.database import static_account
-from moorage.openstack.trial.decide import served_suffix
+from moorage.openstack.trial.decide import in_effect_suffix
 from moorage.render.bundle import Bundle
 
 from . import ceph
@@ -116,9 +116,9 @@ def _render_cinder(
     policy = spec.policy_overrides.config_map_ref if spec.policy_overrides else None
 
     trials = trials_of(cinder, secrets, {}, deployed=False)
-    served = trials.applied_to(cinder)
+    in_effect = trials.applied_to(cinder)
     shared = render_shared(
-        served,
+        in_effect,
         trials,
         secrets,
         references.config_map(namespace, policy.name if policy else None),
@@ -131,11 +131,11 @@ def _render_cinder(
     output.add_files(namespace, shared.config)
     output.children += [action.manifest for action in shared.children(cinder)]
     output.children += [
-        files_secret(cinder.instance, served_suffix(trial.name), trial.declared.files)
+        files_secret(cinder.instance, in_effect_suffix(trial.name), trial.declared.files)
         for trial in trials
         if isinstance(trial.declared, Connection)
     ]
-    output.children += filter(None, _workloads(served, shared.baseline))
+    output.children += filter(None, _workloads(in_effect, shared.baseline))
     account = static_account(cinder.instance, secrets, {}, deployed=False)
     for feature in common_features(cinder.instance, spec, account).values():
         output.children += filter(None, (need.manifest for need in feature.needs))
@@ -151,7 +151,7 @@ def _render_cinder(
     if isinstance(backup, BackupFiles):
         output.add_files(namespace, backup.bundle)
         output.children.append(backup.bundle.secret(namespace, cinder.ref, cinder.instance.labels))
-        output.children.append(backup_deployment(served, shared.baseline, backup))
+        output.children.append(backup_deployment(in_effect, shared.baseline, backup))
     elif backup is not None:
         output.skip(CINDER.kind, cinder.key, backup.message if isinstance(backup, Stalled) else str(backup))
     return shared.baseline

@@ -10,6 +10,7 @@ import click
 from click.core import ParameterSource
 
 from moorage.app.machine.remembered_options import (
+    NAMES,
     RECORD,
     OptionValues,
     Remembered,

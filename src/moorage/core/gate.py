@@ -16,7 +16,7 @@ class Decision(Enum):
 
 
 def decide(
-    served: Result, declared: Result, *, was_rejected: bool, is_rotation: bool = False, has_passed: bool = False
+    in_effect: Result, declared: Result, *, was_rejected: bool, is_rotation: bool = False, has_passed: bool = False
 ) -> Decision:
     """Compare the tests of the settings in effect and of the declared ones.
 
@@ -32,9 +32,9 @@ def decide(
         return Decision.HOLD  # an outage does not make a typo right
     if declared is Result.UNTESTABLE and not has_passed:
         return Decision.ROLL_OUT
-    if served in (Result.FAILED, Result.UNREACHABLE):
+    if in_effect in (Result.FAILED, Result.UNREACHABLE):
         return Decision.ROLL_OUT  # it may be the repair
-    if Result.PENDING in (served, declared) or declared is Result.UNTESTABLE:
+    if Result.PENDING in (in_effect, declared) or declared is Result.UNTESTABLE:
         return Decision.WAIT
     return Decision.HOLD
 

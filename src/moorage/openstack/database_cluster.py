@@ -17,7 +17,7 @@ from .pods import connection_annotation
 from .profile import ServiceInstance
 from .sql_account import Account
 from .trial.database import NAME, Secrets, static_account
-from .trial.decide import served_suffix
+from .trial.decide import in_effect_suffix
 
 
 class DatabaseCluster(NamedTuple):
@@ -60,8 +60,8 @@ async def _is_in_use(
     if declared.rstrip(b"\r\n") == account.encode():
         return True
 
-    current, served = (_url_in(instance, observed, suffix) for suffix in (CONNECTION_SECRET, served_suffix(NAME)))
-    if any(f"://{quote(account, safe='')}:" in url for url in (current, served)):
+    current, in_effect = (_url_in(instance, observed, suffix) for suffix in (CONNECTION_SECRET, in_effect_suffix(NAME)))
+    if any(f"://{quote(account, safe='')}:" in url for url in (current, in_effect)):
         return True
 
     labels = ",".join(f"{name}={value}" for name, value in instance.selector().items())

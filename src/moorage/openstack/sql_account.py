@@ -54,7 +54,7 @@ def choose_account(
     instance: ServiceInstance,
     credentials: JsonObject | None,
     user: JsonObject | None = None,
-    served_password: SecretText | None = None,
+    password_in_effect: SecretText | None = None,
 ) -> Account:
     """Choose the login for a static `clusterRef`.
 
@@ -63,16 +63,16 @@ def choose_account(
     Args:
         credentials: the Secret that `database.secretRef` names.
         user: the live User with the service's name.
-        served_password: the password in use, which stays while the declared one is not usable.
+        password_in_effect: the password in use, which stays while the declared one is not usable.
     """
     name, uid = own_name(instance.owner), ""
     if user is not None and _is_current(instance, user):
         name, uid = account_of(user), user["metadata"]["uid"]
 
     try:
-        return Account(name, _declared_password(instance, credentials, served_password), user_uid=uid)
+        return Account(name, _declared_password(instance, credentials, password_in_effect), user_uid=uid)
     except SecretFault as fault:
-        return Account(name, served_password, fault, uid)
+        return Account(name, password_in_effect, fault, uid)
 
 
 def _is_current(instance: ServiceInstance, user: JsonObject) -> bool:
@@ -83,7 +83,7 @@ def _is_current(instance: ServiceInstance, user: JsonObject) -> bool:
 
 
 def _declared_password(
-    instance: ServiceInstance, credentials: JsonObject | None, served: SecretText | None
+    instance: ServiceInstance, credentials: JsonObject | None, in_effect: SecretText | None
 ) -> SecretText:
     """Read the password, and refuse a new one that the account would get in another form than the pods.
 
@@ -93,7 +93,7 @@ def _declared_password(
     assert ref is not None
     text = secret_text(credentials, ref.name, "password")
 
-    if SecretText(text) != served and (not text.isascii() or "'" in text or "\\" in text):
+    if SecretText(text) != in_effect and (not text.isascii() or "'" in text or "\\" in text):
         raise SecretFault(
             f'Secret "{ref.name}", key "password": the account would get another password than the pods;'
             " use only ASCII characters, and no apostrophe or backslash"

@@ -184,7 +184,7 @@ class Apply:
                 if sending := script(writing):
                     await sending
 
-            current = SimpleNamespace(served=SimpleNamespace(key=CORP), domain_name="corp")
+            current = SimpleNamespace(in_effect=SimpleNamespace(key=CORP), domain_name="corp")
             yield SimpleNamespace(converge=converge, events=[], current=current)
 
         self._monkeypatch.setattr(writing_module, "Runner", runner)

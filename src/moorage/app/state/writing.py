@@ -93,4 +93,4 @@ class Writing(Transport):
         overlay.write(method, path, body)
 
         state = self._runner.current
-        return describe(state.served.key, writes[0], overlay, domain=state.domain_name, held=False)
+        return describe(state.in_effect.key, writes[0], overlay, domain=state.domain_name, held=False)

@@ -11,7 +11,7 @@ from moorage.cinder.workload.diagnosis import Diagnosis
 from moorage.cinder.workload.findings import uses_filter
 from moorage.openstack.audit.findings import Finding
 
-from .render import running_options
+from .render import options_in_effect
 from .state import BackendState
 
 _GIB: Final = 2**30
@@ -29,7 +29,7 @@ def backend_findings(state: BackendState, now: datetime) -> list[Finding] | None
         return None
 
     services = [service._replace(is_up=True) for service in inventory.services]
-    pool = _pool(state.cinder, running_options(state.name, state.mounted_files or {}), diagnosis)
+    pool = _pool(state.cinder, options_in_effect(state.name, state.mounted_files or {}), diagnosis)
     snapshot = Snapshot(
         now, services=services, pools=[pool] if pool else None, usage=inventory.usage, unsettled=inventory.unsettled
     )

@@ -78,7 +78,7 @@ def edit_lacks_key(state: BackendState) -> bool:
     return not (before and before.is_true and before.observed_generation == state.backend.metadata.generation)
 
 
-def running_backend(state: BackendState) -> CinderBackend:
+def backend_in_effect(state: BackendState) -> CinderBackend:
     """The backend with the pool or export of its mounted files."""
     spec = state.backend.spec
     files = {name: data.decode(errors="replace") for name, data in (state.mounted_files or {}).items()}

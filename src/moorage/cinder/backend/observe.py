@@ -27,7 +27,7 @@ from moorage.runtime.projection import rolled_out
 from .credentials import CREDENTIALS_READY, resolve_key
 from .detach import guarded_removal
 from .findings import backend_findings
-from .holds import deletion_hold, running_backend
+from .holds import backend_in_effect, deletion_hold
 from .manifests import labels, storage_of
 from .render import option_faults, render_files
 from .rollout import allowed_wait, desired_deployment
@@ -144,7 +144,7 @@ def _storage_change(ctx: ReconcileContext, state: BackendState, host: str) -> St
         return None
 
     if running := state.mounted_files:
-        previous = Access(storage_of(running_backend(state)), mounted or "")
+        previous = Access(storage_of(backend_in_effect(state)), mounted or "")
     elif last := backend.status.last_storage:
         location = {name: value for name, value in last if value is not None}
         previous = Access(storage_of(backend).model_copy(update=location), "")

@@ -41,7 +41,7 @@ def render_files(
     spec = backend.spec
     name = backend.metadata.name
     extra = _extra_options(backend)
-    running = running_options(name, mounted or {})
+    running = options_in_effect(name, mounted or {})
 
     if mounted is None and (faults := option_faults(backend, {})):
         return Unrenderable(describe_faults(faults))
@@ -79,7 +79,7 @@ def backend_options(backend: CinderBackend) -> dict[str, str]:
 
 def option_faults(backend: CinderBackend, mounted: Mapping[str, bytes]) -> dict[str, str]:
     """Return what to write instead, by the path of each option that Cinder cannot read and that is not mounted yet."""
-    running = running_options(backend.metadata.name, mounted)
+    running = options_in_effect(backend.metadata.name, mounted)
     found = unreadable(BACKEND_TYPES, driver_section(backend.spec.type), _extra_options(backend), running)
     return {f"spec.extraOptions[{key}]": expected for key, expected in found.items()}
 
@@ -88,7 +88,7 @@ def describe_faults(faults: Mapping[str, str]) -> str:
     return "; ".join(f"{path}: Cinder cannot read this value; write {expected}" for path, expected in faults.items())
 
 
-def running_options(name: str, mounted: Mapping[str, bytes]) -> dict[str, str]:
+def options_in_effect(name: str, mounted: Mapping[str, bytes]) -> dict[str, str]:
     return read_ini(mounted.get("backend.conf", b"").decode(errors="replace")).get(name, {})
 
 

@@ -27,7 +27,7 @@ from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
-from .holds import WAITING_FOR_MOVES, deletion_hold, move_hold, option_hold, running_backend, storage_hold
+from .holds import WAITING_FOR_MOVES, backend_in_effect, deletion_hold, move_hold, option_hold, storage_hold
 from .manifests import storage_of
 from .render import describe_faults
 from .state import CONFIG_PROJECTED, BackendState
@@ -88,7 +88,7 @@ def _last_storage(state: BackendState) -> JsonObject:
     if not (state.mounted_files or has_declared_files):
         return {}
 
-    storage = storage_of(running_backend(state)).to_wire()
+    storage = storage_of(backend_in_effect(state)).to_wire()
     return {"lastStorage": {name: storage[name] for name in LOCATION_FIELDS if name in storage}}
 
 
@@ -175,7 +175,7 @@ def _service_up(state: BackendState) -> Condition:
 
 def _one_machine_fault(state: BackendState, reason: str) -> Condition | None:
     """Replace the monitor's advice where it applies only to Kubernetes."""
-    nfs = running_backend(state).spec.nfs if state.local else None
+    nfs = backend_in_effect(state).spec.nfs if state.local else None
     if nfs is None:
         return None
 
@@ -188,7 +188,7 @@ def _one_machine_fault(state: BackendState, reason: str) -> Condition | None:
 
 
 def _host_mount(state: BackendState) -> str | None:
-    nfs = running_backend(state).spec.nfs
+    nfs = backend_in_effect(state).spec.nfs
     return (state.host_mounts or {}).get(nfs.share) if nfs else None
 
 

@@ -10,7 +10,7 @@ from moorage.render.bundle import Bundle
 from moorage.runtime.projection import rolled_out
 
 from . import manifests
-from .holds import running_backend, storage_hold
+from .holds import backend_in_effect, storage_hold
 from .state import BackendState, MoveWait
 
 
@@ -24,7 +24,7 @@ def desired_deployment(state: BackendState) -> JsonObject | None:
 
     is_held = storage_hold(state) is not None
     if is_held and state.mounted_files and state.mounted_secret:
-        backend, secret = running_backend(state), state.mounted_secret
+        backend, secret = backend_in_effect(state), state.mounted_secret
     elif isinstance(state.files, Bundle) and not is_held:
         backend, secret = state.backend, state.files.name
     else:

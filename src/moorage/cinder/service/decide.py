@@ -147,7 +147,7 @@ def migration_blocker(state: CinderState) -> Waiting | None:
 
 
 def _serves_no_database(state: CinderState) -> bool:
-    return state.trials.database.served is None
+    return state.trials.database.in_effect is None
 
 
 def scheduler(state: CinderState) -> RuleResult:

@@ -9,7 +9,7 @@ from moorage.cinder.backend.manifests import mounted_secret
 from moorage.cinder.scripts.monitors.stored_data import BACKUPS
 from moorage.cinder.service.backends.attached import AttachedBackend
 from moorage.cinder.service.backends.storage_access import MountedFiles, storage_access
-from moorage.cinder.service.backup.change import RunningTarget, access_to, running_target
+from moorage.cinder.service.backup.change import TargetInEffect, access_to, target_in_effect
 from moorage.cinder.service.backup.render import BackupFiles, backup_files, backup_secret
 from moorage.cinder.service.backup.status import backup_job_names
 from moorage.cinder.service.backup.target import BackupTarget, backup_target
@@ -55,7 +55,7 @@ from moorage.openstack.external.clusters import messaging_feature
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import common_features, referenced
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
-from moorage.openstack.trial.decide import served_suffix, trial_suffix
+from moorage.openstack.trial.decide import in_effect_suffix, trial_suffix
 from moorage.openstack.trial.results import reported_results
 from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
@@ -65,7 +65,7 @@ from moorage.runtime.projection import rolled_out
 PURGE_JOBS: Final = "cinder/purge-jobs"
 """Jobs by the UID of their CronJob."""
 _TRIALS: Final = tuple(f"-{trial_suffix(name)}" for name in connections.NAMES)
-_SERVED: Final = tuple(f"-{served_suffix(name)}" for name in connections.NAMES)
+_SERVED: Final = tuple(f"-{in_effect_suffix(name)}" for name in connections.NAMES)
 _CHILDREN: Final = (
     (SECRET, (f"-{CONNECTION_SECRET}", f"-{DB_CHECK}", f"-{MIGRATION}", *_SERVED, *_TRIALS)),
     (JOB, (f"-{DB_CHECK}", f"-{manifests.DB_SYNC}", f"-{manifests.DB_MIGRATE}", f"-{manifests.BOOTSTRAP}", *_TRIALS)),
@@ -149,16 +149,18 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
         cluster_problem=cluster.problem,
         account=cluster.account,
     )
-    served = trials.applied_to(cinder)
+    in_effect = trials.applied_to(cinder)
 
-    installed = _installed_release(served, live)
+    installed = _installed_release(in_effect, live)
     release = installed or cinder.spec.open_stack_release
     state = CinderState(
-        cinder=served,
+        cinder=in_effect,
         declared=cinder,
         trials=trials,
         now=ctx.now(),
-        rendered=render_shared(served, trials, secrets, _policy(ctx, cinder), release, _running_config(ctx, key, live)),
+        rendered=render_shared(
+            in_effect, trials, secrets, _policy(ctx, cinder), release, _config_in_effect(ctx, key, live)
+        ),
         mounted=mounted,
         installed=installed,
         candidate=candidate,
@@ -180,7 +182,7 @@ async def observe(host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Ke
     if deployment := state.owned(DEPLOYMENT, BACKUP):
         labels = cinder.instance.selector(BACKUP)
         pod = await pod_report(ctx, (KIND.resource, key), cinder.instance, deployment, key.name, labels)
-        state = _with_running_target(ctx, replace(state, backup_pod=pod), deployment, secrets)
+        state = _with_target_in_effect(ctx, replace(state, backup_pod=pod), deployment, secrets)
 
     state = replace(state, health=await api_health(ctx, state))
     state = replace(state, probed=await probe_api(ctx, state), audit=await _audit(ctx, state))
@@ -212,7 +214,7 @@ async def _audit(ctx: ReconcileContext, state: CinderState) -> CinderFindings:
     return cinder_findings(cinder, state.backends, report.diagnosis.inventory if report.diagnosis else None, state.now)
 
 
-def _with_running_target(
+def _with_target_in_effect(
     ctx: ReconcileContext, state: CinderState, deployment: JsonObject, secrets: Secrets
 ) -> CinderState:
     """Keep the backup service's target, if it is changed or removed. The backends' keys reach the pod meanwhile."""
@@ -226,7 +228,7 @@ def _with_running_target(
     if secret is None or not controlled_by(secret, state.uid):
         return state
 
-    running = running_target(state.backup_target, deployment, secret_data(secret))
+    running = target_in_effect(state.backup_target, deployment, secret_data(secret))
     held = running and backup_files(
         state.cinder, running.target, state.backends, state.mounted, secrets, running.keyring
     )
@@ -256,7 +258,7 @@ def _with_backup_removal(state: CinderState, deployment: JsonObject, held: Backu
 
 
 def _with_backup_change(
-    state: CinderState, declared: BackupFiles, running: RunningTarget, held: BackupFiles, secrets: Secrets
+    state: CinderState, declared: BackupFiles, running: TargetInEffect, held: BackupFiles, secrets: Secrets
 ) -> CinderState:
     """Add the change of the backup target, if it needs a test."""
     target = declared.target
@@ -305,7 +307,7 @@ def _policy(ctx: ReconcileContext, cinder: Cinder) -> JsonObject | None:
     return ctx.cache.get(CONFIG_MAP, Key(cinder.metadata.namespace, ref.name)) if ref else None
 
 
-def _running_config(ctx: ReconcileContext, key: Key, live: Mapping[tuple[str, str], JsonObject]) -> Mapping[str, str]:
+def _config_in_effect(ctx: ReconcileContext, key: Key, live: Mapping[tuple[str, str], JsonObject]) -> Mapping[str, str]:
     baseline = baseline_of(live.get((DEPLOYMENT.kind, f"{key.name}-{SCHEDULER}")))
     config = ctx.cache.get(CONFIG_MAP, Key(key.namespace, baseline.config)) if baseline else None
     return (config or {}).get("data") or {}

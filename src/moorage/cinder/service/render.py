@@ -18,7 +18,7 @@ from moorage.openstack.kinds import CONFIG_MAP, SECRET
 from moorage.openstack.lost_lines import Lines
 from moorage.openstack.oslo import ConfigFault
 from moorage.openstack.trial.connection import Unusable
-from moorage.openstack.trial.decide import served_suffix
+from moorage.openstack.trial.decide import in_effect_suffix
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project
 
@@ -83,9 +83,9 @@ def render_shared(
     keeps_old_policy = policy_defaults.keeps_old_policy(spec, release, lines.options)
     try:
         kept = kept_lines(lines, spec, policy_rules(spec, policy)).unless_forced(cinder.metadata.annotations)
-        served = spec.model_copy(update=kept.spec_fields(spec.extra_config, spec.policy_overrides))
+        in_effect = spec.model_copy(update=kept.spec_fields(spec.extra_config, spec.policy_overrides))
         files = config_files(
-            cinder.model_copy(update={"spec": served}),
+            cinder.model_copy(update={"spec": in_effect}),
             policy,
             running.get("cinder.conf", ""),
             credentials.queue_type,
@@ -105,7 +105,7 @@ def render_shared(
         nfs_guards=True,
         digests=credentials.digests,
         brokers=credentials.brokers,
-        broker_ca=f"{name}-{served_suffix(BROKER)}" if credentials.broker_ca else None,
+        broker_ca=f"{name}-{in_effect_suffix(BROKER)}" if credentials.broker_ca else None,
         queue_type=credentials.queue_type,
         database_tls=spec.database.active_tls,
     )

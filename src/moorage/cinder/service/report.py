@@ -124,7 +124,7 @@ def report(state: CinderState, _outcome: Outcome) -> Report:
 def _schema_condition(state: CinderState, database: Condition | None) -> Condition | None:
     """Return the DatabaseReady condition as it would be without a pending database trial.
 
-    An upgrade goes on with the served database during a trial, whose reason hides the phase in DatabaseReady.
+    An upgrade goes on with the database in effect during a trial, whose reason hides the phase in DatabaseReady.
     """
     if not state.trials.database.is_pending:
         return database

@@ -12,7 +12,7 @@ from moorage.cinder.service.backup.target import BackupTarget
 from moorage.cinder.service.connections.trials import Trials
 from moorage.cinder.service.health.findings import CinderFindings
 from moorage.cinder.service.render import SharedObjects, Unrendered
-from moorage.cinder.service.upgrade.candidate import Candidate, running_images
+from moorage.cinder.service.upgrade.candidate import Candidate, images_in_effect
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
@@ -61,7 +61,7 @@ class CinderState:
     """The inputs, live children and progress of one reconcile.
 
     Args:
-        cinder: has the served database, broker and service user, while `declared` ones await their trial.
+        cinder: has the database, broker and service user in effect, while `declared` ones await their trial.
         mounted: the files of the volume services, if anything needs them.
         installed: the release to which the data was last migrated.
         candidate: the declared image, until it has passed its trial. Its fallback, if any, stands in for `declared`.
@@ -141,7 +141,7 @@ class CinderState:
     def is_changing_image(self) -> bool:
         """Whether an upgrade is unfinished, or a service has another image of the same release."""
         own = filter(None, (self.owned(DEPLOYMENT, suffix) for suffix in ("", SCHEDULER, BACKUP)))
-        others = running_images([*own, *self.volume_deployments]).keys() - {self.cinder.spec.image.reference}
+        others = images_in_effect([*own, *self.volume_deployments]).keys() - {self.cinder.spec.image.reference}
         return bool(others or self.upgrading or self.cinder.status.target_release)
 
     @property

@@ -144,8 +144,8 @@ class StorageChange:
         is_key_refused = report.diagnosis is not None and report.diagnosis.reason == "CephAuthenticationFailed"
         is_rotation = is_key_refused and self.fields == (f"{self.path}.keySecretRef",)
 
-        served = Result.FAILED if is_key_refused or _never_started(report) else Result.PENDING
-        decision = decide(served, Result.PENDING, was_rejected=bool(self.rejection), is_rotation=is_rotation)
+        current = Result.FAILED if is_key_refused or _never_started(report) else Result.PENDING
+        decision = decide(current, Result.PENDING, was_rejected=bool(self.rejection), is_rotation=is_rotation)
         return decision is not Decision.ROLL_OUT
 
 

@@ -292,16 +292,16 @@ class Keystone(Resource):
     def with_spec(self, **fields: object) -> Keystone:
         return self.model_copy(update={"spec": self.spec.model_copy(update=fields)})
 
-    def with_served_endpoint(self) -> Keystone:
+    def with_endpoint_in_effect(self) -> Keystone:
         """Return a copy that declares the public endpoint in the status."""
         bootstrap = self.spec.bootstrap.model_copy(update={"public_endpoint": self.status.endpoint})
         return self.with_spec(bootstrap=bootstrap)
 
     @property
-    def served_base(self) -> str:
+    def base_in_effect(self) -> str:
         """The `public_base` in effect, which is the previous one while a change is tested or held back."""
         is_held = any(item.type == PUBLIC_ENDPOINT_READY for item in self.status.conditions)
-        return (self.with_served_endpoint() if is_held else self).public_base
+        return (self.with_endpoint_in_effect() if is_held else self).public_base
 
     @property
     def internal_endpoint(self) -> str:

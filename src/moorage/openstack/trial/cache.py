@@ -27,8 +27,8 @@ def cache_connection(cache: Cache | None, extra: Mapping[str, str] | None) -> Co
     return Connection(settings, {"options.json": json.dumps(options, sort_keys=True).encode()})
 
 
-def running_cache(config: Sections) -> Connection:
-    """Recover the served connection from the pods' configuration, if there is no record."""
+def cache_in_effect(config: Sections) -> Connection:
+    """Recover the connection in effect from the pods' configuration, if there is no record."""
     options = config.get("cache", {})
     servers = config.get("memcache", {}).get("servers")
 

@@ -18,7 +18,7 @@ from moorage.openstack.types import CABundleRef, Database, Deployment, SecretRef
 from moorage.runtime.drift import APPLIED
 
 from .connection import Connection, Unusable
-from .decide import Live, Omission, Trial, served_connection, served_suffix
+from .decide import Live, Omission, Trial, connection_in_effect, in_effect_suffix
 from .job import TrialCommand, script
 
 NAME: Final = "database"
@@ -52,23 +52,23 @@ def database_trial(
         account: the login of a static `clusterRef`.
     """
     declared = _declared(instance, secrets, account)
-    served = _served(instance, secrets, live) if deployed else None
+    in_effect = _served(instance, secrets, live) if deployed else None
 
-    is_new_account = account is not None and served is not None and served.user != account.name.encode()
-    if cluster_problem and (is_new_account or _is_elsewhere(instance, served)):
+    is_new_account = account is not None and in_effect is not None and in_effect.user != account.name.encode()
+    if cluster_problem and (is_new_account or _is_elsewhere(instance, in_effect)):
         declared = Unusable("spec.database.clusterRef", "ClusterNotReady", cluster_problem)
 
     command = TrialCommand(script("try_database.py"), pods)
-    return Trial(instance, NAME, declared, served, command, annotations, _omitted_mode(instance.database, served))
+    return Trial(instance, NAME, declared, in_effect, command, annotations, _omitted_mode(instance.database, in_effect))
 
 
-def _omitted_mode(database: Database, served: Connection | None) -> Omission | None:
+def _omitted_mode(database: Database, in_effect: Connection | None) -> Omission | None:
     """Compare the default TLS mode with the one in use, if the manifest states none."""
     tls = database.tls
-    if served is None or (tls is not None and tls.mode is not None):
+    if in_effect is None or (tls is not None and tls.mode is not None):
         return None
 
-    running = mode_of(url_of(served).reveal())
+    running = mode_of(url_of(in_effect).reveal())
     default = tls.effective_mode if tls else "disabled"
     is_weaker = STRICTNESS[default] < STRICTNESS[running]
     is_stricter = STRICTNESS[default] > STRICTNESS[running] > 0  # turning TLS on is an ordinary edit
@@ -93,22 +93,22 @@ def static_account(
         return None
 
     credentials, user = secrets.get(ref.name), live.get((USER.kind, instance.name))
-    served = _served(instance, secrets, live) if deployed else None
-    if served is None or not has_static_account(database_of(instance, served)):
+    in_effect = _served(instance, secrets, live) if deployed else None
+    if in_effect is None or not has_static_account(database_of(instance, in_effect)):
         return choose_account(instance, credentials, user)
 
-    served_password = SecretText(served.values["password"].decode())
-    account = choose_account(instance, credentials, user, served_password)
-    unrotated = replace(account, password=served_password)
+    password_in_effect = SecretText(in_effect.values["password"].decode())
+    account = choose_account(instance, credentials, user, password_in_effect)
+    unrotated = replace(account, password=password_in_effect)
 
     declared = _declared(instance, secrets, unrotated)
-    is_only_change = isinstance(declared, Connection) and declared.values == served.values
+    is_only_change = isinstance(declared, Connection) and declared.values == in_effect.values
     return account if is_only_change and only_password in (None, account.password) else unrotated
 
 
 def is_move(trial: Trial) -> bool:
     """Whether another server is declared than the one in use."""
-    return trial.is_pending and _is_elsewhere(trial.instance, trial.served)
+    return trial.is_pending and _is_elsewhere(trial.instance, trial.in_effect)
 
 
 def url_of(connection: Connection) -> SecretText:
@@ -122,20 +122,20 @@ def database_of(instance: ServiceInstance, connection: Connection) -> Database:
     if tls is None:
         return database
 
-    record = f"{instance.name}-{served_suffix(NAME)}"
+    record = f"{instance.name}-{in_effect_suffix(NAME)}"
     recorded = {"ca_bundle_secret_ref": CABundleRef(name=record), "client_cert_secret_ref": SecretRef(name=record)}
     refs = {name: ref for name, ref in recorded.items() if getattr(tls, name)}
     return database.model_copy(update={"tls": tls.model_copy(update=refs)})
 
 
-def _is_elsewhere(instance: ServiceInstance, served: Connection | None) -> bool:
-    if served is None:
+def _is_elsewhere(instance: ServiceInstance, in_effect: Connection | None) -> bool:
+    if in_effect is None:
         return False
-    return database_identity(database_of(instance, served)) != database_identity(instance.database)
+    return database_identity(database_of(instance, in_effect)) != database_identity(instance.database)
 
 
 def _served(instance: ServiceInstance, secrets: Secrets, live: Live) -> Connection | None:
-    return served_connection(instance, NAME, live) or _unrecorded(instance, secrets, live)
+    return connection_in_effect(instance, NAME, live) or _unrecorded(instance, secrets, live)
 
 
 def _declared(instance: ServiceInstance, secrets: Secrets, account: Account | None) -> Connection | Unusable:
@@ -160,7 +160,7 @@ def _connection(database: Database, url: str, secrets: Secrets) -> Connection | 
 
 
 def _unrecorded(instance: ServiceInstance, secrets: Secrets, live: Live) -> Connection | None:
-    """Recover the served connection from the pods' URL, after an upgrade of the operator or the loss of the record."""
+    """Recover the connection in effect from the pods' URL, if its record is lost or was never written."""
     secret = live.get((SECRET.kind, f"{instance.name}-{CONNECTION_SECRET}"))
     if secret is None or not controlled_by(secret, instance.owner.uid):
         return None

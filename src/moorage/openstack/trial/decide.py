@@ -1,4 +1,4 @@
-"""Decide when a declared connection replaces the served one.
+"""Decide when a declared connection replaces the one in effect.
 
 Secret `<service>-served-<name>` records the connection in use, and all children are rendered from it. A change is
 copied to Secret `<service>-trial-<name>`, tested by a Job of the same name, and only then recorded. So a hold blocks no
@@ -42,7 +42,7 @@ class Progress:
     """The next writes of a trial, and its state. Everything is empty once the declared connection is served.
 
     Args:
-        accepts: whether `writes` replace the served connection. The caller may postpone them.
+        accepts: whether `writes` replace the connection in effect. The caller may postpone them.
     """
 
     writes: tuple[Ensure | Create | Remove, ...] = ()
@@ -65,7 +65,7 @@ class Omission(NamedTuple):
     can_be_stated: bool = True
 
 
-def served_suffix(name: str) -> str:
+def in_effect_suffix(name: str) -> str:
     return f"served-{name}"
 
 
@@ -73,8 +73,8 @@ def trial_suffix(name: str) -> str:
     return f"trial-{name}"
 
 
-def served_connection(instance: ServiceInstance, name: str, live: Live) -> Connection | None:
-    return recorded(_owned(instance, live, SECRET, served_suffix(name)))
+def connection_in_effect(instance: ServiceInstance, name: str, live: Live) -> Connection | None:
+    return recorded(_owned(instance, live, SECRET, in_effect_suffix(name)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,31 +83,31 @@ class Trial:
 
     Args:
         name: a short word for names and messages, such as `database`.
-        served: None if the service has nothing to lose yet.
+        in_effect: None if the service has nothing to lose yet.
         annotations: those of the service's resource.
     """
 
     instance: ServiceInstance
     name: str
     declared: Connection | Unusable
-    served: Connection | None
+    in_effect: Connection | None
     command: TrialCommand = field(repr=False)
     annotations: Mapping[str, str] = field(repr=False)
     omission: Omission | None = None
 
     @property
     def is_pending(self) -> bool:
-        """Whether the service keeps the served connection for now. A removed connection has nothing to test."""
-        if self.served is None:
+        """Whether the service keeps the connection in effect for now. A removed connection has nothing to test."""
+        if self.in_effect is None:
             return False
         if isinstance(self.declared, Unusable):
             return True
-        return bool(self.declared.values) and self.declared.values != self.served.values
+        return bool(self.declared.values) and self.declared.values != self.in_effect.values
 
     @property
     def current(self) -> Connection | Unusable:
         """The connection from which to render the children."""
-        return self.served if self.served is not None and self.is_pending else self.declared
+        return self.in_effect if self.in_effect is not None and self.is_pending else self.declared
 
     def progress(
         self, live: Live, now: datetime, pod_failures: Mapping[str, str], results: Mapping[str, Results]
@@ -116,23 +116,23 @@ class Trial:
         declared = self.declared
         if isinstance(declared, Unusable):
             message = f"{self._keeps}. {declared.message}"
-            held = HeldChange(declared.reason, "", message, (declared.field,)) if self.served else None
+            held = HeldChange(declared.reason, "", message, (declared.field,)) if self.in_effect else None
             waiting = Waiting(declared.reason, declared.message, after=15)
             return Progress(self._remove(JOB, live), waiting, held)  # the Secret stays, with its rejection
 
-        if self.served is None or not self.is_pending:
+        if self.in_effect is None or not self.is_pending:
             return Progress((*self._record(declared, live), *self._remove(JOB, live), *self._remove(SECRET, live)))
 
         if not self._record(declared, live):  # the next reconcile renders it
             return Progress(waiting=Waiting(TESTING, f"the new {self.name} settings are accepted", after=0.1))
-        if writes := self._record(self.served, live):
+        if writes := self._record(self.in_effect, live):
             return Progress(writes, self._testing)
 
         run = Run(live.get((JOB.kind, self._job_name)), pod_failures.get(self._job_name), results)
-        return self._test(declared, self.served, live, now, run)
+        return self._test(declared, self.in_effect, live, now, run)
 
-    def _test(self, new: Connection, served: Connection, live: Live, now: datetime, run: Run) -> Progress:
-        roles = {"new": new.files, "served": served.files}
+    def _test(self, new: Connection, in_effect: Connection, live: Live, now: datetime, run: Run) -> Progress:
+        roles = {"new": new.files, "served": in_effect.files}
         files = {f"{role}.{name}": value for role, found in roles.items() for name, value in found.items()}
         secret = _owned(self.instance, live, SECRET, self._suffix)
         if secret is None:
@@ -152,7 +152,7 @@ class Trial:
 
         rejection = secret_bytes(secret, _REJECTION).decode(errors="replace")
         job = self._job(roles, revision)
-        has_new_credential = new.credential != served.credential
+        has_new_credential = new.credential != in_effect.credential
         step = run.advance(
             job, now, was_rejected=bool(rejection), has_new_credential=has_new_credential, must_pass=bool(self.omission)
         )
@@ -163,12 +163,12 @@ class Trial:
         cause = step.cause or rejection
         if step.decision is Decision.HOLD and cause != rejection:
             writes = (self._stage({**files, _REJECTION: cause.encode()}),)
-        elif step.decision is Decision.HOLD and new.user != served.user and _may_lock(run, secret, now):
+        elif step.decision is Decision.HOLD and new.user != in_effect.user and _may_lock(run, secret, now):
             writes = ()
 
         if not cause:
             return Progress(writes, self._testing)
-        held = self._held(new.changed_fields(served), revision, cause)
+        held = self._held(new.changed_fields(in_effect), revision, cause)
         return Progress(writes, Waiting(CHANGE_HELD_BACK, held.message, after=jobs.MAX_POLL), held)
 
     def _job(self, roles: Mapping[str, Mapping[str, bytes]], revision: str) -> JsonObject:
@@ -209,7 +209,7 @@ class Trial:
         return Ensure(SECRET, files_secret(self.instance, self._suffix, files))
 
     def _record(self, connection: Connection, live: Live) -> tuple[Ensure | Remove, ...]:
-        suffix = served_suffix(self.name)
+        suffix = in_effect_suffix(self.name)
         secret = _owned(self.instance, live, SECRET, suffix)
         if not connection.values:
             return leftover(SECRET, secret, self.instance.owner.uid)
@@ -240,7 +240,7 @@ class Trial:
 
 
 def _may_lock(run: Run, secret: JsonObject, now: datetime) -> bool:
-    """Whether it is too soon to repeat a refused login. The served one resets the count of its own account only."""
+    """Whether it is too soon to repeat a refused login. The one in effect resets the count of its own account only."""
     refused_at = run.refused_at()
     if refused_at is None:
         return False

@@ -63,7 +63,7 @@ def trial_template(
     """Build the pod template.
 
     Args:
-        roles: the names of the new and of the served files, which `secret` holds as `ROLE.NAME`.
+        roles: the names of the new files and of those in effect, which `secret` holds as `ROLE.NAME`.
     """
     values = [
         secret_volume(role, f"{_DIRECTORY}/{role}", secret, {name: f"{role}.{name}" for name in names})

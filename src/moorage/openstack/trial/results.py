@@ -1,7 +1,7 @@
 """Read the results that a trial's pod reports in its exit code.
 
 The code is 0 if the declared settings pass. Otherwise its three digits are 2, the `Outcome` of the declared settings
-and that of the served ones. No signal or crash gives such a code.
+and that of those in effect. No signal or crash gives such a code.
 """
 
 from collections.abc import Iterable
@@ -21,7 +21,7 @@ class Outcome(IntEnum):
     INCOMPLETE = 4
     """The server can be used, but something that was sought is missing."""
     STRANDS_DATA = 5
-    """The settings would leave data behind, or may. The served ones are then reported as passed, so that they stay."""
+    """The settings would leave data behind, or may. Those in effect are then reported as passed, so that they stay."""
 
     @property
     def result(self) -> Result:
@@ -30,11 +30,11 @@ class Outcome(IntEnum):
 
 class Results(NamedTuple):
     declared: Outcome
-    served: Outcome
+    in_effect: Outcome
 
     @property
     def exit_code(self) -> int:
-        return 0 if self.declared is Outcome.PASSED else 200 + 10 * self.declared + self.served
+        return 0 if self.declared is Outcome.PASSED else 200 + 10 * self.declared + self.in_effect
 
 
 _BY_EXIT_CODE: Final = {results.exit_code: results for results in map(Results._make, product(Outcome, Outcome))}

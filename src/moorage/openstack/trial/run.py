@@ -65,7 +65,7 @@ class Run:
         has_new_credential: bool = False,
         must_pass: bool = False,
     ) -> Step:
-        """Take the next step. With `must_pass`, settings that fail are held even if the served ones fail too."""
+        """Take the next step. With `must_pass`, settings that fail are held even if those in effect fail too."""
         job = self.job
         step = jobs.next_step(desired, job, _NO_REASONS, now, self.failure)
         if step is None:
@@ -97,8 +97,8 @@ def _decide(results: Results | None, *, was_rejected: bool, has_new_credential: 
     if results is None:  # the Job tests only the declared settings, or its pod crashed or is gone
         return decide(Result.UNTESTABLE, Result.FAILED, was_rejected=was_rejected)
 
-    is_rotation = has_new_credential and results.declared is results.served is Outcome.CREDENTIAL_REFUSED
-    return decide(results.served.result, results.declared.result, was_rejected=was_rejected, is_rotation=is_rotation)
+    is_rotation = has_new_credential and results.declared is results.in_effect is Outcome.CREDENTIAL_REFUSED
+    return decide(results.in_effect.result, results.declared.result, was_rejected=was_rejected, is_rotation=is_rotation)
 
 
 def leftover(kind: ResourceType, live: JsonObject | None, owner_uid: str) -> tuple[Remove, ...]:

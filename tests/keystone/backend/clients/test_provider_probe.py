@@ -17,7 +17,7 @@ from moorage.http.ssrf import FetchFailed
 from moorage.keystone.backend.clients.federation.endpoints import BASIC, POST, Endpoint, Role, oidc_endpoints
 from moorage.keystone.backend.clients.federation.probe import probe
 from moorage.keystone.backend.rollout.provider_probing import obstacle_of
-from moorage.keystone.backend.settings.render_inputs import ServedFiles
+from moorage.keystone.backend.settings.render_inputs import FilesInEffect
 from moorage.keystone.types.federation import Oidc
 
 BAD_CODE = (400, {"error": "invalid_grant"})
@@ -42,7 +42,7 @@ def token_endpoint(secret, url=ISSUER, roots=b"", methods=None, **spec):
     oidc = Oidc.model_validate({"issuer": url, "clientID": "keystone", "clientSecretRef": {"name": "client"}} | spec)
     document = {"token_endpoint": f"{url}/token", "token_endpoint_auth_methods_supported": methods}
     credential = {"client_id": "keystone", "client_secret": secret}
-    files = ServedFiles(json.dumps(document).encode(), json.dumps(credential).encode(), roots)
+    files = FilesInEffect(json.dumps(document).encode(), json.dumps(credential).encode(), roots)
     return next(oidc_endpoints(oidc, files, "https://keystone.test"))
 
 

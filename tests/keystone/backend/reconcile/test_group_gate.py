@@ -35,11 +35,11 @@ def edit(before, after, rules, type_="OIDC", force=""):
     obj["status"]["applied"] = {"groups": [{"name": "ops", "id": "ops-id"}]}
 
     obj["spec"] |= {"groups": after, "mappings": rules}
-    return replace(READY, declared=KIND.parse(obj), served=KIND.parse(obj))
+    return replace(READY, declared=KIND.parse(obj), in_effect=KIND.parse(obj))
 
 
 def served(state):
-    return [item.to_wire() for item in with_mapped_groups(state).served.spec.groups]
+    return [item.to_wire() for item in with_mapped_groups(state).in_effect.spec.groups]
 
 
 ROLLS_OUT = None
@@ -102,7 +102,9 @@ def test_force_covers_only_its_own_edit():
 
 def test_rename_waits_for_its_rule_without_being_a_typo():
     state = edit([OPS], [TYPO], naming("opps"))
-    state = replace(state, served=with_fields(state.served, mappings=accepted_backend(state.declared).spec.mappings))
+    state = replace(
+        state, in_effect=with_fields(state.in_effect, mappings=accepted_backend(state.declared).spec.mappings)
+    )
 
     assert (served(state), held_groups(state)) == ([OPS], None)
 
@@ -110,7 +112,7 @@ def test_rename_waits_for_its_rule_without_being_a_typo():
 def test_groups_that_another_hold_keeps_are_not_edited():
     state = edit([OPS], [TYPO, group("new", "admin")], naming("ops"))
 
-    assert served(replace(state, served=accepted_backend(state.declared))) == [OPS]
+    assert served(replace(state, in_effect=accepted_backend(state.declared))) == [OPS]
 
 
 @pytest.mark.parametrize("state", [READY, edit(None, None, naming("ops"))], ids=["first settings", "no groups"])

@@ -51,7 +51,7 @@ def state(
     comparison = Comparison(found, reasons, gap, "", unresolved, is_provisional) if is_compared else None
     gone = frozenset(grant_of(READY, entry) for entry in revoked)
     roles = Roles(comparison=comparison, revoked=gone, protected={} if is_compared else reasons)
-    backends = {"declared": backend(declared, status, metadata), "served": backend(served, status, metadata)}
+    backends = {"declared": backend(declared, status, metadata), "in_effect": backend(served, status, metadata)}
     return replace(READY, **backends, roles=roles, **more)
 
 

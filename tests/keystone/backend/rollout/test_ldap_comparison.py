@@ -50,7 +50,7 @@ def probed(latest):
 
 
 def decision(found, was_rejected=False):
-    return decide(found.served, found.declared, was_rejected=was_rejected, is_rotation=found.is_rotation)
+    return decide(found.in_effect, found.declared, was_rejected=was_rejected, is_rotation=found.is_rotation)
 
 
 BY_PROBES = {
@@ -130,7 +130,7 @@ def test_job_runs_unless_it_would_repeat_a_refused_bind_or_miss_a_standby(change
 
 def report(declared, served):
     at = datetime.now(UTC)
-    return TrialReport(declared=Outcome[declared], served=Outcome[served], message="by the Job", at=at, trigger="")
+    return TrialReport(declared=Outcome[declared], in_effect=Outcome[served], message="by the Job", at=at, trigger="")
 
 
 JOB = "the Job's own message"

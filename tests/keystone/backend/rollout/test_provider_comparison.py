@@ -70,7 +70,7 @@ ROLLS_OUT = None
 
 
 def hold(change, before, after, token=PASSES, reached=(), rejection=None):
-    served = {Role.TOKEN: token, change.served.role: before}
+    served = {Role.TOKEN: token, change.in_effect.role: before}
     return hold_of([change], Evidence(served, {change.declared.role: after}, dict(reached), rejection), "revision")
 
 

@@ -308,7 +308,7 @@ def test_record_waits_until_keystone_has_the_removal(is_held, has_record, facts,
     declared = ready.declared.model_copy(update={"status": status})
     in_effect = with_fields(declared, groups=None) if is_held else declared
 
-    state = replace(ready, declared=declared, served=in_effect, **facts)
+    state = replace(ready, declared=declared, in_effect=in_effect, **facts)
 
     assert ("accepted" in report(state, Done()).status) is records
 

@@ -96,7 +96,7 @@ def test_exit_code(directory, tmp_path, release, options, groups, code):
 
 def run_script(folder, edit, release=30, ca=None):
     prepare(folder, "")
-    for role, tested in {"new": edit, "served": replace(edit, declared=edit.served)}.items():
+    for role, tested in {"new": edit, "served": replace(edit, declared=edit.in_effect)}.items():
         (folder / "state" / role).mkdir()
         for name, content in script_files(tested, ca).items():
             (folder / "state" / role / name).write_bytes(content)

@@ -82,7 +82,7 @@ def test_people_are_sampled_unless_only_the_connection_changes(change, needs_sam
     changed = edit.declared | change
 
     assert replace(edit, declared=changed).needs_sample is needs_sample
-    assert replace(edit, served=changed).needs_sample is needs_sample
+    assert replace(edit, in_effect=changed).needs_sample is needs_sample
 
 
 def test_objection_names_what_to_correct():

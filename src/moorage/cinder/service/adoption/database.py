@@ -18,7 +18,7 @@ from moorage.openstack.kinds import DEPLOYMENT
 from moorage.openstack.pods import Volume, secret_volume
 from moorage.openstack.trial.connection import Connection
 from moorage.openstack.trial.database import NAME, url_of
-from moorage.openstack.trial.decide import served_suffix
+from moorage.openstack.trial.decide import in_effect_suffix
 from moorage.runtime.pipeline import NOT_APPLICABLE
 
 _SERVED: Final = "/etc/served-database"
@@ -81,6 +81,6 @@ def _job(cinder: Cinder, *, was_deployed: bool) -> JsonObject:
     if forced := cinder.metadata.annotations.get(FORCE_ROLLOUT):
         settings["forced"] = forced
 
-    record = secret_volume("served", _SERVED, f"{cinder.metadata.name}-{served_suffix(NAME)}")
+    record = secret_volume("served", _SERVED, f"{cinder.metadata.name}-{in_effect_suffix(NAME)}")
     optional = Volume(record.name, record.path, {"secret": {**record.source["secret"], "optional": True}})
     return check_job(cinder.instance, placement, settings, [optional])

@@ -24,7 +24,7 @@ _STORAGE_OPTIONS: Final[tuple[str, ...]] = (
 
 
 @dataclass(frozen=True, slots=True)
-class RunningTarget:
+class TargetInEffect:
     """The target with the storage settings and the keyring that the backup Deployment has."""
 
     target: BackupTarget
@@ -39,9 +39,9 @@ def access_to(storage: CephPool | Nfs, secret: str) -> Access:
     return Access(storage, secret, CEPH_PREFIX + ceph.config_name(storage), CEPH_PREFIX + keyring)
 
 
-def running_target(
+def target_in_effect(
     declared: BackupTarget | None, deployment: JsonObject, mounted: Mapping[str, bytes]
-) -> RunningTarget | None:
+) -> TargetInEffect | None:
     """Read the target from the `mounted` files. An edited target keeps its declared options, except for the storage."""
     text = {name: data.decode(errors="replace") for name, data in mounted.items()}
     config = read_ini(text.get(CONFIG_FILE, "")).get("DEFAULT", {})
@@ -56,10 +56,10 @@ def running_target(
     name = text_at(deployment, "metadata", "annotations", TARGET_ANNOTATION) or BLOCK
     if declared and declared.name == name and declared.options["backup_driver"] == config.get("backup_driver"):
         options = {option: config.get(option, "") for option in _STORAGE_OPTIONS if option in declared.options}
-        return RunningTarget(replace(declared, storage=storage, options=declared.options | options), keyring)
+        return TargetInEffect(replace(declared, storage=storage, options=declared.options | options), keyring)
 
     path = BLOCK if name == BLOCK else "spec.nfs" if isinstance(storage, Nfs) else "spec.rbd"
-    return RunningTarget(BackupTarget(storage, path, name, config), keyring)
+    return TargetInEffect(BackupTarget(storage, path, name, config), keyring)
 
 
 def _storage_in(config: Mapping[str, str], files: Mapping[str, str]) -> CephPool | Nfs | None:

@@ -70,8 +70,8 @@ def monitor_fault(state: CinderState) -> Stalled | None:
     if diagnosis is None:
         return None
 
-    served = state.held_backup.target if state.held_backup else state.backup_target
-    directory = (state.host_mounts or {}).get(served.nfs.share) if served and served.nfs else None
+    in_effect = state.held_backup.target if state.held_backup else state.backup_target
+    directory = (state.host_mounts or {}).get(in_effect.nfs.share) if in_effect and in_effect.nfs else None
     if directory and diagnosis.reason == "ExportNotWritable":
         return Stalled(diagnosis.reason, one_machine_write_advice(directory))
 

@@ -1,4 +1,4 @@
-"""Advance the trials of a Cinder's connections. These rules block nothing, because the served settings still apply."""
+"""Advance the trials of a Cinder's connections. These rules block nothing, because the settings in effect stay."""
 
 from dataclasses import replace
 
@@ -66,7 +66,7 @@ def identity_progress(state: CinderState) -> Progress:
     name = desired["metadata"]["name"]
     live = state.owned(JOB, manifests.BOOTSTRAP)
     phase = jobs.job_state(live) if live and jobs.input_hash(live) == jobs.input_hash(desired) else "absent"
-    if phase == "complete":  # this repeats a failed test at once, because the served password may no longer work
+    if phase == "complete":  # this repeats a failed test at once, because the password in effect may no longer work
         annotations = {**trial.annotations, PROBE_AT: f"{trial.annotations.get(PROBE_AT, '')} registered"}
         return progress_of(state, replace(trial, annotations=annotations))
 

@@ -16,7 +16,7 @@ from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
 from moorage.openstack.sql_account import Account
 from moorage.openstack.trial import database
 from moorage.openstack.trial.connection import Connection, Unusable
-from moorage.openstack.trial.decide import Live, Omission, Trial, served_connection
+from moorage.openstack.trial.decide import Live, Omission, Trial, connection_in_effect
 from moorage.openstack.trial.job import TrialCommand
 
 BROKER: Final = "broker"
@@ -60,14 +60,14 @@ class Trials(NamedTuple):
         )
 
     def applied_to(self, cinder: Cinder) -> Cinder:
-        """Return the Cinder with the served settings in place of declared ones that have not passed their trial."""
+        """Return the Cinder with the settings in effect in place of declared ones that have not passed their trial."""
         update: dict[str, object] = {}
         if isinstance(self.database.current, Connection):
             update["database"] = database.database_of(cinder.instance, self.database.current)
-        if self.broker.served and self.broker.is_pending:
-            update["messaging"] = Messaging.model_validate(self.broker.served.settings["messaging"])
-        if self.identity.served and self.identity.is_pending:
-            update |= _identity_fields(cinder.spec, self.identity.served)
+        if self.broker.in_effect and self.broker.is_pending:
+            update["messaging"] = Messaging.model_validate(self.broker.in_effect.settings["messaging"])
+        if self.identity.in_effect and self.identity.is_pending:
+            update |= _identity_fields(cinder.spec, self.identity.in_effect)
 
         return cinder.model_copy(update={"spec": cinder.spec.model_copy(update=update)})
 
@@ -93,9 +93,9 @@ def trials_of(
     scripts = pods.scripts_volume(scripts_bundle(cinder).name)
 
     def trial(name: str, declared: Connection | Unusable, *arguments: str) -> Trial:
-        served = served_connection(instance, name, live) if deployed else None
+        in_effect = connection_in_effect(instance, name, live) if deployed else None
         command = TrialCommand(("python3", f"{scripts.path}/try_{name}.py", *arguments), placement, [scripts])
-        return Trial(instance, name, declared, served, command, annotations)
+        return Trial(instance, name, declared, in_effect, command, annotations)
 
     of_database = database.database_trial(
         instance,
@@ -110,7 +110,7 @@ def trials_of(
     if why := database_password_fault(spec, secrets):
         of_database = replace(of_database, declared=Unusable("spec.database.secretRef", "WaitingForDBCredentials", why))
 
-    if broker := served_connection(instance, BROKER, live):  # the pods lag behind it during a rollout
+    if broker := connection_in_effect(instance, BROKER, live):  # the pods lag behind it during a rollout
         queues_in_use = _queue_type(broker)
 
     of_broker = trial(BROKER, _broker(spec, secrets, queues.choose(spec, queues_in_use)), _broker_options(spec))
@@ -189,14 +189,14 @@ def _identity(spec: CinderSpec, secrets: Secrets) -> Connection | Unusable:
     )
 
 
-def _identity_fields(spec: CinderSpec, served: Connection) -> dict[str, object]:
+def _identity_fields(spec: CinderSpec, in_effect: Connection) -> dict[str, object]:
     extra = spec.extra_config or {}
     others = {key: value for key, value in extra.get(AUTHTOKEN, {}).items() if key not in _LOGIN_OPTIONS}
     return {
-        "keystone_endpoint": served.settings["keystoneEndpoint"],
-        "service_user": ServiceUser.model_validate(served.settings["serviceUser"]),
-        "region": served.settings["region"],
-        "extra_config": {**extra, AUTHTOKEN: others | served.settings["extraConfig"][AUTHTOKEN]},
+        "keystone_endpoint": in_effect.settings["keystoneEndpoint"],
+        "service_user": ServiceUser.model_validate(in_effect.settings["serviceUser"]),
+        "region": in_effect.settings["region"],
+        "extra_config": {**extra, AUTHTOKEN: others | in_effect.settings["extraConfig"][AUTHTOKEN]},
     }
 
 

@@ -58,10 +58,10 @@ def _behind_scheduler(state: CinderState) -> HeldChange | None:
     The other services keep their image and configuration while the scheduler fails with the new ones.
     """
     failure = state.pod_failures.get(SCHEDULER)
-    served = baseline_of(state.owned(DEPLOYMENT))
-    if not failure or served in (None, state.baseline):
+    in_effect = baseline_of(state.owned(DEPLOYMENT))
+    if not failure or in_effect in (None, state.baseline):
         return None
 
-    fields = ("spec.image",) if served and served.image != state.baseline.image else ()
+    fields = ("spec.image",) if in_effect and in_effect.image != state.baseline.image else ()
     message = f"the other services keep their settings until the scheduler runs with the new ones: {failure}"
     return HeldChange("WaitingForScheduler", "", message, fields)

@@ -32,7 +32,7 @@ _NFS3_PORTS: Final = (111, 20048)
 
 @dataclass(frozen=True, slots=True)
 class HeldEgress:
-    """While a change is tested or held, the pods need the served addresses and its Job needs the declared ones."""
+    """While a change is tested or held, the pods need the addresses in effect and its Job needs the declared ones."""
 
     ports: frozenset[int] = frozenset()
     monitors: tuple[str, ...] = ()

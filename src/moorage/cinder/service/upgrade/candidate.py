@@ -45,7 +45,7 @@ def candidate_of(
     `deployments`, `sync` and `trial` are the Cinder's own Deployments and Jobs.
     """
     image = cinder.spec.image
-    running = running_images(deployments)
+    running = images_in_effect(deployments)
     if not running:
         return None
 
@@ -68,7 +68,7 @@ def candidate_of(
     return Candidate(image, inputs, revision, rejection, _fallback(cinder, running) if rejection else None)
 
 
-def running_images(deployments: Sequence[JsonObject]) -> dict[str, Image]:
+def images_in_effect(deployments: Sequence[JsonObject]) -> dict[str, Image]:
     return {baseline.image.reference: baseline.image for baseline in map(baseline_of, deployments) if baseline}
 
 

@@ -18,7 +18,7 @@ from . import provider_metadata
 from .accepted import accepted_backend, read_settings
 from .kept_inputs import CERTIFICATES, CREDENTIAL, with_kept
 from .ldap_files import with_mounted_secrets
-from .observe_files import ldap_files, live_inputs, secret_versions, served_files
+from .observe_files import files_in_effect, ldap_files, live_inputs, secret_versions
 from .proposal import Proposal
 
 
@@ -90,7 +90,7 @@ def inputs_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, keeps: Co
     if backend.metadata.deletion_timestamp:
         return inputs
 
-    files = served_files(ctx, backend)
+    files = files_in_effect(ctx, backend)
     document = provider_metadata.known(ctx, backend, inputs.secrets, files.document if files else None)
     inputs = replace(inputs, document=document)
     return with_kept(ctx, backend, inputs, files, keeps) if files else inputs

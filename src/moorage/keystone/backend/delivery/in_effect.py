@@ -18,7 +18,7 @@ from .accepted import accepted_backend, with_fields
 from .approval import inputs_of, provider_proposal, settings_in
 from .kept_inputs import CERTIFICATES, CREDENTIAL, DOCUMENT
 from .ldap_files import mounted_config
-from .observe_files import ldap_files, mount_of, served_files
+from .observe_files import files_in_effect, ldap_files, mount_of
 from .proposal import covers
 from .provider_metadata import origin
 
@@ -62,7 +62,7 @@ def has_expired(accepted: KeystoneIdentityBackend, backend: KeystoneIdentityBack
 
 def _provider(ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs) -> InEffect | None:
     accepted = accepted_backend(backend)
-    if served_files(ctx, backend) is None or has_expired(accepted or backend, backend, inputs):
+    if files_in_effect(ctx, backend) is None or has_expired(accepted or backend, backend, inputs):
         return None
 
     if fallback := backend.status.fallback:

@@ -7,14 +7,14 @@ from typing import Final
 
 from moorage.core.meta import text_at
 from moorage.keystone.backend.settings.oidc import metadata as metadata_oidc
-from moorage.keystone.backend.settings.render_inputs import Data, RenderInputs, ServedFiles
+from moorage.keystone.backend.settings.render_inputs import Data, FilesInEffect, RenderInputs
 from moorage.keystone.backend.settings.saml import metadata as metadata_saml
 from moorage.keystone.backend.settings.saml.variant import pair_secret
 from moorage.keystone.key_pair import CERTIFICATE, KEY
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
 
-from .provider_cas import served_authorities
+from .provider_cas import authorities_in_effect
 from .provider_metadata import CA_KEY
 
 CREDENTIAL: Final = "credential"
@@ -29,7 +29,7 @@ def with_kept(
     ctx: ReconcileContext,
     backend: KeystoneIdentityBackend,
     inputs: RenderInputs,
-    files: ServedFiles,
+    files: FilesInEffect,
     keeps: Collection[str],
 ) -> RenderInputs:
     """Return the inputs with those named in `keeps` taken from `files`, even if their Secrets were deleted."""
@@ -43,7 +43,7 @@ def with_kept(
         if CREDENTIAL in keeps:
             inputs = _overlay(inputs, oidc.client_secret_ref.name, {"clientSecret": client_secret_of(files)})
         if CERTIFICATES in keeps and oidc.ca_bundle_secret_ref:
-            authorities = served_authorities(ctx, backend, files.certificates)
+            authorities = authorities_in_effect(ctx, backend, files.certificates)
             inputs = _overlay(inputs, oidc.ca_bundle_secret_ref.name, {CA_KEY: authorities})
         if DOCUMENT in keeps:
             inputs = replace(inputs, document=metadata_oidc.parse(files.document, oidc.issuer))
@@ -51,7 +51,7 @@ def with_kept(
     return inputs
 
 
-def client_secret_of(files: ServedFiles) -> bytes:
+def client_secret_of(files: FilesInEffect) -> bytes:
     try:
         return text_at(json.loads(files.credential), "client_secret").encode()
     except ValueError:  # the published Secret was edited by hand

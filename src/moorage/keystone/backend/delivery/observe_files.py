@@ -10,7 +10,7 @@ from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.render import VARIANTS, Projected, Projection, secret_names
 from moorage.keystone.backend.settings.federation.sidecar import data_key
 from moorage.keystone.backend.settings.ldap.variant import ca_key, conf_key
-from moorage.keystone.backend.settings.render_inputs import Data, RenderInputs, ServedFiles
+from moorage.keystone.backend.settings.render_inputs import Data, FilesInEffect, RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.external import KIND as EXTERNAL
@@ -70,10 +70,10 @@ def ldap_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Data 
 def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
     """Return the public URL without `/v3`, or "" if the Keystone does not exist."""
     obj = ctx.cache.get(KEYSTONE.resource, Key(backend.metadata.namespace, backend.spec.keystone_ref.name))
-    return "" if obj is None else KEYSTONE.parse(obj).served_base
+    return "" if obj is None else KEYSTONE.parse(obj).base_in_effect
 
 
-def served_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> ServedFiles | None:
+def files_in_effect(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> FilesInEffect | None:
     """Return a federated backend's files as they are mounted or published, if they are."""
     if backend.spec.type == "LDAP":
         return None

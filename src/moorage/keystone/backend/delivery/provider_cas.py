@@ -11,8 +11,8 @@ from .observe_files import data_of
 from .provider_metadata import CA_KEY
 
 
-def served_authorities(ctx: ReconcileContext, backend: KeystoneIdentityBackend, bundle: bytes) -> bytes:
-    """Return the backend's CA certificates from the served bundle.
+def authorities_in_effect(ctx: ReconcileContext, backend: KeystoneIdentityBackend, bundle: bytes) -> bytes:
+    """Return the backend's CA certificates from the bundle in effect.
 
     The bundle names no owners, so this leaves out the certificates that only other backends declare.
     """
@@ -21,12 +21,12 @@ def served_authorities(ctx: ReconcileContext, backend: KeystoneIdentityBackend, 
         return b""
 
     own = _declared(ctx, backend.metadata.namespace, reference.name)
-    served = _certificates(bundle)
-    if set(served) != set(own):
+    in_effect = _certificates(bundle)
+    if set(in_effect) != set(own):
         foreign = set(_of_other_backends(ctx, backend)) - set(own)
-        served = tuple(item for item in served if item not in foreign) or served
+        in_effect = tuple(item for item in in_effect if item not in foreign) or in_effect
 
-    return b"".join(own if set(served) == set(own) else served)  # another order would restart the pods
+    return b"".join(own if set(in_effect) == set(own) else in_effect)  # another order would restart the pods
 
 
 def _of_other_backends(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Iterator[bytes]:

@@ -7,7 +7,7 @@ from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, text_at
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.settings.federation.sidecar import data_key, federated, provider_name
-from moorage.keystone.backend.settings.render_inputs import ServedFiles
+from moorage.keystone.backend.settings.render_inputs import FilesInEffect
 from moorage.keystone.backend.settings.saml.variant import IDP_METADATA, SP_CERTIFICATE, SP_KEY
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 
@@ -21,13 +21,13 @@ _REVISIONS: Final = "moorage.internal/backend-revisions"
 """Annotation of the published Secret: identifies the specs that its files were rendered from."""
 
 
-def mounted_files(backend: KeystoneIdentityBackend, secret: JsonObject | None) -> ServedFiles | None:
+def mounted_files(backend: KeystoneIdentityBackend, secret: JsonObject | None) -> FilesInEffect | None:
     if backend.spec.oidc:
         return _read(secret, data_key(backend, "provider"), data_key(backend, "client"), CA_BUNDLE_KEY)
     return _read(secret, data_key(backend, "idp-metadata.xml"), "sp-key.pem", "sp-cert.pem")
 
 
-def published_files(backend: KeystoneIdentityBackend, secret: JsonObject | None) -> ServedFiles | None:
+def published_files(backend: KeystoneIdentityBackend, secret: JsonObject | None) -> FilesInEffect | None:
     if backend.metadata.name not in served_by(secret):
         return None
     if backend.spec.saml:
@@ -37,11 +37,11 @@ def published_files(backend: KeystoneIdentityBackend, secret: JsonObject | None)
     return _read(secret, published_key(provider, "provider"), published_key(provider, "client"), CA_FILE)
 
 
-def _read(secret: JsonObject | None, document: str, credential: str, certificates: str) -> ServedFiles | None:
+def _read(secret: JsonObject | None, document: str, credential: str, certificates: str) -> FilesInEffect | None:
     data = secret_data(secret, (document, credential, certificates)) if secret else {}
     if document not in data:
         return None
-    return ServedFiles(data[document], data.get(credential, b""), data.get(certificates, b""))
+    return FilesInEffect(data[document], data.get(credential, b""), data.get(certificates, b""))
 
 
 def published_key(provider: str, kind: str) -> str:

@@ -47,7 +47,7 @@ class TrialResult(BaseModel, frozen=True):
     at: datetime
     trigger: str
     declared: Outcome
-    served: Outcome
+    in_effect: Outcome
     change: AccessChange | None
     failure: str
 

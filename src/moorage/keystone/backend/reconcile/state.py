@@ -83,7 +83,7 @@ class BackendState(ABC):
 
     Args:
         declared: the backend as it is stored.
-        served: the backend with the settings that this reconcile puts into effect. A hold substitutes the previous
+        in_effect: the backend with the settings that this reconcile puts into effect. A hold substitutes the previous
             ones, except that an LDAP backend keeps its files instead if the cause is a fault or the directory.
         held: the first reason why the declared settings are not rolled out.
         desired: the files to project, or why there are none.
@@ -101,7 +101,7 @@ class BackendState(ABC):
     """
 
     declared: KeystoneIdentityBackend
-    served: KeystoneIdentityBackend
+    in_effect: KeystoneIdentityBackend
     keystone: KeystoneFacts | None
     desired: Projection
     mount: Mount
@@ -160,8 +160,8 @@ class BackendState(ABC):
     @property
     def files_source(self) -> str:
         """Where the owner of an ExternalKeystone finds the files to install."""
-        suffix = DOMAINS_SUFFIX if self.served.spec.ldap else FEDERATION_SUFFIX
-        return "the folder of --out" if self.is_command else f"Secret {self.served.spec.keystone_ref.name}{suffix}"
+        suffix = DOMAINS_SUFFIX if self.in_effect.spec.ldap else FEDERATION_SUFFIX
+        return "the folder of --out" if self.is_command else f"Secret {self.in_effect.spec.keystone_ref.name}{suffix}"
 
     def finalizer_hint(self, left: str = "everything as it is in Keystone") -> str:
         if self.is_command:  # a state file cannot be edited
@@ -182,28 +182,28 @@ class BackendState(ABC):
 
     @property
     def name(self) -> str:
-        return self.served.metadata.name
+        return self.in_effect.metadata.name
 
     @property
     def domain_name(self) -> str:
-        return self.served.spec.domain.name
+        return self.in_effect.spec.domain.name
 
     @property
     def adopts(self) -> bool:
-        return self.served.spec.domain.mode == "Adopt"
+        return self.in_effect.spec.domain.mode == "Adopt"
 
     @property
     def inherits_domain(self) -> bool:
         """Whether this backend manages a domain that an earlier one created."""
-        return not self.adopts and self.domain_id != domain_id_of(self.served.metadata.uid)
+        return not self.adopts and self.domain_id != domain_id_of(self.in_effect.metadata.uid)
 
     @property
     def deletes_domain(self) -> bool:
-        return self.served.spec.domain.is_deleted_with_backend
+        return self.in_effect.spec.domain.is_deleted_with_backend
 
     @property
     def terminating(self) -> bool:
-        return bool(self.served.metadata.deletion_timestamp)
+        return bool(self.in_effect.metadata.deletion_timestamp)
 
     @property
     def edited_during_deletion(self) -> bool:
@@ -212,28 +212,28 @@ class BackendState(ABC):
         DomainReady predates the deletion, which itself adds one generation.
         """
         ready = self.stored(DOMAIN_READY)
-        edited = ready is not None and self.served.metadata.generation > ready.observed_generation + 1
-        return edited and not self.adopts and bool(self.served.status.domain_id)
+        edited = ready is not None and self.in_effect.metadata.generation > ready.observed_generation + 1
+        return edited and not self.adopts and bool(self.in_effect.status.domain_id)
 
     @property
     def holds_finalizer(self) -> bool:
-        return FINALIZER in self.served.metadata.finalizers
+        return FINALIZER in self.in_effect.metadata.finalizers
 
     @cached_property
     def assignments(self) -> tuple[Assignment, ...]:
-        return assignments_of(self.served.spec)
+        return assignments_of(self.in_effect.spec)
 
     @property
     def file(self) -> str:
         """The file that represents this backend in messages."""
-        return VARIANTS[self.served.spec.type].main_file(self.served)
+        return VARIANTS[self.in_effect.spec.type].main_file(self.in_effect)
 
     @property
     def domain_id(self) -> str:
         """The domain's ID, or "" until an adopted domain is found."""
         if self.found is not None:
             return self.found.id
-        return "" if self.adopts else domain_id_of(self.served.metadata.uid)
+        return "" if self.adopts else domain_id_of(self.in_effect.metadata.uid)
 
     @property
     def found(self) -> Domain | None:
@@ -258,15 +258,15 @@ class BackendState(ABC):
     @property
     def holds_spec(self) -> bool:
         """Whether a hold substituted the previous settings."""
-        return self.served is not self.declared
+        return self.in_effect is not self.declared
 
     @property
     def holds_rules(self) -> bool:
         """Whether an edit of the mappings or groups is held back."""
-        served = self.served.spec
+        in_effect = self.in_effect.spec
         declared = self.declared.spec
         names = ("mappings", "mapping_schema_version", "groups")
-        return any(getattr(served, name) != getattr(declared, name) for name in names)
+        return any(getattr(in_effect, name) != getattr(declared, name) for name in names)
 
     def stored(self, type_: str) -> Condition | None:
         return conditions.find(self.stored_conditions, type_)
@@ -282,7 +282,7 @@ class BackendState(ABC):
                 item.observed_generation or 0,
                 item.last_transition_time,
             )
-            for item in self.served.status.conditions
+            for item in self.in_effect.status.conditions
         )
 
     def events_with(self, *events: Event) -> tuple[Event, ...]:

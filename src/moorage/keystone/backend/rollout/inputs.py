@@ -6,7 +6,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.delivery import provider_metadata
 from moorage.keystone.backend.delivery.approval import ldap_proposal, provider_proposal
 from moorage.keystone.backend.delivery.ldap_files import with_mounted_secrets
-from moorage.keystone.backend.delivery.observe_files import ldap_files, live_inputs, served_files
+from moorage.keystone.backend.delivery.observe_files import files_in_effect, ldap_files, live_inputs
 from moorage.keystone.backend.render import project
 from moorage.keystone.backend.settings.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
@@ -29,8 +29,8 @@ def read_inputs(ctx: ReconcileContext, backend: KeystoneIdentityBackend, *, is_r
         provider_metadata.forget(ctx, backend.key)
         return inputs
 
-    served = served_files(ctx, backend)  # its document is used after a restart, until the first fetch completes
-    document = provider_metadata.lookup(ctx, backend, inputs.secrets, served.document if served else None)
+    in_effect = files_in_effect(ctx, backend)  # its document is used after a restart, until the first fetch completes
+    document = provider_metadata.lookup(ctx, backend, inputs.secrets, in_effect.document if in_effect else None)
     return replace(inputs, document=document)
 
 

@@ -97,8 +97,8 @@ def _with_edit(candidate: Candidate, mounted: MountedConfig, desired: Projection
         return candidate
 
     name = conf_key(backend.spec.domain.name)
-    served, declared = (read_ini(files[name].decode())["ldap"] for files in (mounted.files, desired.files))
-    edit = options_edit(backend, served, declared, now)
+    in_effect, declared = (read_ini(files[name].decode())["ldap"] for files in (mounted.files, desired.files))
+    edit = options_edit(backend, in_effect, declared, now)
     if backend.spec.keystone_ref.is_external:
         return replace(candidate, edit=edit)
     return replace(candidate, edit=edit, trial=trial_of(backend, candidate.target, edit, mounted.files, desired.files))

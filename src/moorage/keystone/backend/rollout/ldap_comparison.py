@@ -22,7 +22,7 @@ class Probed(NamedTuple):
 class Comparison(NamedTuple):
     """The gate's inputs, and the fault of the declared settings."""
 
-    served: Result
+    in_effect: Result
     declared: Result
     cause: ProbeResult | None = None
     is_rotation: bool = False
@@ -30,22 +30,22 @@ class Comparison(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LdapEdit:
-    """The served settings of a directory, and the declared ones that are to replace them."""
+    """The settings in effect of a directory, and the declared ones that are to replace them."""
 
-    served: Target
+    in_effect: Target
     declared: Target
-    served_url: str
+    url_in_effect: str
     is_external: bool
 
-    def by_probes(self, declared: Probed, served: ProbeResult | None) -> Comparison:
-        """Compare the declared and the served settings by the operator's own probes.
+    def by_probes(self, declared: Probed, in_effect: ProbeResult | None) -> Comparison:
+        """Compare the declared settings and those in effect by the operator's own probes.
 
-        `served` is None if the operator must not probe that address.
+        `in_effect` is None if the operator must not probe that address.
         """
         cause = self._cause(declared)
-        are_both_refused = cause.bind_refused and served is not None and served.bind_refused
+        are_both_refused = cause.bind_refused and in_effect is not None and in_effect.bind_refused
         is_rotation = self._has_new_login and are_both_refused
-        return Comparison(self._served_result(served, cause), self.declared_result(declared), cause, is_rotation)
+        return Comparison(self._result_in_effect(in_effect, cause), self.declared_result(declared), cause, is_rotation)
 
     def needs_job(self, declared: Probed) -> bool:
         """Whether the edit should also be tested by a Job.
@@ -55,7 +55,7 @@ class LdapEdit:
         return not self._cause(declared).bind_refused and not self._adds_silent_server(declared.latest)
 
     def by_job(self, report: TrialReport | None, by_probes: Comparison) -> Comparison:
-        """Compare the declared and the served settings by the Job's report, together with the result of the probes.
+        """Compare the declared settings and those in effect by the Job's report and the result of the probes.
 
         Keystone's driver outranks the operator's probe, whose messages are more precise where both find a fault.
         """
@@ -71,12 +71,12 @@ class LdapEdit:
 
         is_unreachable = report.declared is Outcome.UNREACHABLE
         cause = fault if fault and (fault.impact or is_unreachable) else report.cause
-        if report.served in (Outcome.PASSED, Outcome.INCOMPLETE):
+        if report.in_effect in (Outcome.PASSED, Outcome.INCOMPLETE):
             return Comparison(Result.PASSED, Result.FAILED, cause)
         if cause.impact:
             return by_probes  # only the probe can tell which settings are more broken
 
-        are_both_refused = report.declared is report.served is Outcome.CREDENTIAL_REFUSED
+        are_both_refused = report.declared is report.in_effect is Outcome.CREDENTIAL_REFUSED
         return Comparison(Result.FAILED, Result.FAILED, cause, self._has_new_login and are_both_refused)
 
     def declared_result(self, declared: Probed) -> Result:
@@ -89,33 +89,33 @@ class LdapEdit:
             return Result.FAILED
 
         if rejection is not None:
-            adds_empty_tree = self.served.groups is None and _only_lacks_members(rejection)
-            return Result.PASSED if adds_empty_tree or self.served == self.declared else Result.FAILED
+            adds_empty_tree = self.in_effect.groups is None and _only_lacks_members(rejection)
+            return Result.PASSED if adds_empty_tree or self.in_effect == self.declared else Result.FAILED
 
         if latest.responds:
             return Result.PASSED
         if latest == PENDING:
             return Result.PENDING
 
-        is_outage = latest.is_not_connected and _connection_of(self.served) == _connection_of(self.declared)
+        is_outage = latest.is_not_connected and _connection_of(self.in_effect) == _connection_of(self.declared)
         return Result.FAILED if latest.is_inconclusive and not is_outage else Result.UNTESTABLE
 
-    def _served_result(self, served: ProbeResult | None, cause: ProbeResult) -> Result:
-        """Judge the served settings by their probe.
+    def _result_in_effect(self, in_effect: ProbeResult | None, cause: ProbeResult) -> Result:
+        """Judge the settings in effect by their probe.
 
         They fail only if they are at least as broken as the declared ones, whose fault is `cause`.
         """
         if self._adds_silent_server(cause):
             return Result.PASSED  # a silent server would also block the logins of other domains
-        if served == PENDING:
+        if in_effect == PENDING:
             return Result.PENDING
         if not cause.impact:
-            return Result.PASSED if served is not None and served.responds else Result.UNREACHABLE
+            return Result.PASSED if in_effect is not None and in_effect.responds else Result.UNREACHABLE
 
         # The operator cannot see which CAs the hosts of an ExternalKeystone trust.
-        if served is None or (served.reason == "TLSFailed" and self.is_external):
+        if in_effect is None or (in_effect.reason == "TLSFailed" and self.is_external):
             return Result.UNTESTABLE
-        return Result.PASSED if served.impact < cause.impact else Result.FAILED
+        return Result.PASSED if in_effect.impact < cause.impact else Result.FAILED
 
     def _cause(self, declared: Probed) -> ProbeResult:
         if self._adds_silent_server(declared.latest):
@@ -123,11 +123,11 @@ class LdapEdit:
         return declared.rejection or declared.latest
 
     def _adds_silent_server(self, probed: ProbeResult) -> bool:
-        return adds_any(probed.silent, self.served_url)
+        return adds_any(probed.silent, self.url_in_effect)
 
     @property
     def _has_new_login(self) -> bool:
-        return (self.served.user, self.served.password) != (self.declared.user, self.declared.password)
+        return (self.in_effect.user, self.in_effect.password) != (self.declared.user, self.declared.password)
 
 
 def _is_unseen_by_job(fault: ProbeResult) -> bool:

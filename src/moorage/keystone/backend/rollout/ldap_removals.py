@@ -37,7 +37,7 @@ class Removal(NamedTuple):
     fields: tuple[str, ...]
     edit: str
 
-    def served(self, declared: KeystoneIdentityBackend) -> KeystoneIdentityBackend:
+    def in_effect(self, declared: KeystoneIdentityBackend) -> KeystoneIdentityBackend:
         """Return the backend to roll out. It has no trace of the hold, which concerns other settings."""
         rejections = [item for item in declared.status.rejections or () if item.cause not in _FOUND_BY_RECONCILE]
         status = declared.status.model_copy(
@@ -92,7 +92,7 @@ def _narrowed(running: Spec, declared: Spec, *, reads_flag: bool) -> Iterator[tu
 
     if query := _narrower_filter(edit, "user"):
         yield path_of("user_filter"), _with_search(running, "users", filter=query)
-    if "group_tree_dn" in edit.served and (query := _narrower_filter(edit, "group")):
+    if "group_tree_dn" in edit.in_effect and (query := _narrower_filter(edit, "group")):
         yield path_of("group_filter"), _with_search(running, "groups", filter=query)
 
     flag = enabled_options(declared.extra_options or {})
@@ -115,7 +115,7 @@ def _narrower_filter(edit: OptionsEdit, kind: str) -> str:
         return edit.declared[name]
 
     may_be_for_other_tree = Effect.WIDENS_ACCESS in edit.effects(f"{kind}_tree_dn")
-    return "" if may_be_for_other_tree else f"(&{edit.served[name]}{edit.declared[name]})"
+    return "" if may_be_for_other_tree else f"(&{edit.in_effect[name]}{edit.declared[name]})"
 
 
 def _with_search(running: Spec, block: str, **fields: str) -> Spec:

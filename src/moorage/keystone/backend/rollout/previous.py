@@ -11,7 +11,7 @@ from moorage.keystone.backend.delivery.accepted import accepted_backend, with_fi
 from moorage.keystone.backend.delivery.approval import inputs_of
 from moorage.keystone.backend.delivery.in_effect import InEffect, has_expired, in_effect
 from moorage.keystone.backend.delivery.kept_inputs import CERTIFICATES, CREDENTIAL, DOCUMENT, with_kept
-from moorage.keystone.backend.delivery.observe_files import served_files
+from moorage.keystone.backend.delivery.observe_files import files_in_effect
 from moorage.keystone.backend.render import Projected, project
 from moorage.keystone.backend.settings.compare.edits import renames
 from moorage.keystone.backend.settings.render_inputs import Document, RenderInputs
@@ -27,7 +27,7 @@ def previous_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs:
         return in_effect(ctx, backend, inputs)
 
     accepted = accepted_backend(backend)
-    files = served_files(ctx, backend)
+    files = files_in_effect(ctx, backend)
     if accepted is None or files is None or has_expired(accepted, backend, inputs):
         return None
 

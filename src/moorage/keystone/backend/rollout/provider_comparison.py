@@ -16,37 +16,37 @@ CHECKING: Final = HeldChange(INPUT_PENDING, "", "the change is being checked aga
 class Change(NamedTuple):
     """An endpoint and its replacement. An added one is compared with the token endpoint."""
 
-    served: Endpoint
+    in_effect: Endpoint
     declared: Endpoint
 
 
 class Evidence(NamedTuple):
-    """The probes of the served and of the declared endpoints, and what the status remembers.
+    """The probes of the endpoints in effect and of the declared ones, and what the status remembers.
 
     Args:
         reached: the address that each check last passed with, by its name.
         rejection: the stored rejection of the declared settings, if any.
     """
 
-    served: Mapping[Role, Check]
+    in_effect: Mapping[Role, Check]
     declared: Mapping[Role, Check]
     reached: Mapping[str, str]
     rejection: HeldChange | None
 
 
 def changes_to_test(
-    served: Mapping[Role, Endpoint], declared: Mapping[Role, Endpoint], *, has_typed_endpoints: bool
+    in_effect: Mapping[Role, Endpoint], declared: Mapping[Role, Endpoint], *, has_typed_endpoints: bool
 ) -> list[Change]:
     """List the changed provider endpoints that must be tested before rollout.
 
     Unless the spec lists the endpoints, discovery has supplied or confirmed each address.
     """
     # Another provider may publish no discovery document, so its issuer is not tested.
-    is_same_provider = _token_url(served) == _token_url(declared)
+    is_same_provider = _token_url(in_effect) == _token_url(declared)
 
     changes = []
     for role, endpoint in declared.items():
-        before = served.get(role) or served.get(Role.TOKEN)
+        before = in_effect.get(role) or in_effect.get(Role.TOKEN)
         if before is None or before == endpoint:
             continue
 
@@ -70,26 +70,26 @@ def hold_of(changes: list[Change], evidence: Evidence, revision: str) -> HeldCha
         return _waiting(waiting, evidence.declared[waiting[0].declared.role], revision) if waiting else None
 
     cause = evidence.declared[held[0].declared.role]
-    is_new_evidence = cause.fails and not any(check.fails for check in evidence.served.values())
+    is_new_evidence = cause.fails and not any(check.fails for check in evidence.in_effect.values())
     if evidence.rejection and not is_new_evidence:
         return evidence.rejection
     return _held(held, cause, revision)
 
 
 def _decide(change: Change, evidence: Evidence) -> Decision:
-    before = evidence.served[change.served.role]
+    before = evidence.in_effect[change.in_effect.role]
     after = evidence.declared[change.declared.role]
     rejection = evidence.rejection
 
-    token_check = evidence.served.get(Role.TOKEN)
+    token_check = evidence.in_effect.get(Role.TOKEN)
     is_client_refused = token_check is not None and token_check.result is Result.FAILED
-    has_new_client = change.declared.client != change.served.client
+    has_new_client = change.declared.client != change.in_effect.client
     has_passed = before.passed or evidence.reached.get(before.name) == before.target
 
     # Some providers accept any secret until a login, so a response is the best result that they can give.
     has_responded = after.reason == CLIENT_NOT_TESTABLE
     return decide(
-        served=Result.FAILED if is_client_refused else before.result,
+        in_effect=Result.FAILED if is_client_refused else before.result,
         declared=Result.PASSED if has_responded else after.result,
         was_rejected=rejection is not None and not set(rejection.fields).isdisjoint(_fields(change)),
         is_rotation=is_client_refused and has_new_client and after.result is Result.FAILED,
@@ -119,15 +119,15 @@ def _fields(change: Change) -> list[str]:
     return list(_differences(*change)) or [change.declared.path]
 
 
-def _differences(served: Endpoint, declared: Endpoint) -> Iterator[str]:
-    if (served.url, served.issuer) != (declared.url, declared.issuer):
+def _differences(in_effect: Endpoint, declared: Endpoint) -> Iterator[str]:
+    if (in_effect.url, in_effect.issuer) != (declared.url, declared.issuer):
         yield declared.path
-    if served.roots != declared.roots:
+    if in_effect.roots != declared.roots:
         yield "spec.oidc.caBundleSecretRef"
-    if served.client is None or declared.client is None:
+    if in_effect.client is None or declared.client is None:
         return
 
-    if served.client.id != declared.client.id:
+    if in_effect.client.id != declared.client.id:
         yield "spec.oidc.clientID"
-    if served.client.secret != declared.client.secret:
+    if in_effect.client.secret != declared.client.secret:
         yield "spec.oidc.clientSecretRef"

@@ -33,12 +33,12 @@ def is_revert(backend: KeystoneIdentityBackend, now: datetime) -> bool:
 
 
 def options_edit(
-    backend: KeystoneIdentityBackend, served: Mapping[str, str], declared: Mapping[str, str], now: datetime
+    backend: KeystoneIdentityBackend, in_effect: Mapping[str, str], declared: Mapping[str, str], now: datetime
 ) -> OptionsEdit:
-    """Compare two `[ldap]` sections of a backend, with what its status knows about the served one."""
+    """Compare two `[ldap]` sections of a backend, with what its status knows about the one in effect."""
     accepted = accepted_backend(backend)
     had_default_flag = accepted is not None and uses_enabled_defaults(accepted.spec.extra_options or {})
-    return OptionsEdit(served, declared, backend.spec, is_revert(backend, now), had_default_flag)
+    return OptionsEdit(in_effect, declared, backend.spec, is_revert(backend, now), had_default_flag)
 
 
 def _stored(backend: KeystoneIdentityBackend) -> ReplacedSearch | None:

@@ -29,7 +29,7 @@ class Fault(NamedTuple):
 
 
 class Expired(Fault):
-    """The provider's metadata has passed its validUntil, so the served copy must not be used either."""
+    """The provider's metadata has passed its validUntil, so the copy in effect must not be used either."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +67,7 @@ class RenderInputs:
         document: the provider's metadata, or why it is unavailable. None for LDAP.
         directory: where the web server's files lie on the hosts of an ExternalKeystone.
         external: the spec of the backend's ExternalKeystone, if it has one and that exists.
-        held: why the provider's served addresses and credentials must stay, if they must.
+        held: why the provider's addresses and credentials in effect must stay, if they must.
         is_removal: the settings are those in effect with one part of a held LDAP edit.
     """
 
@@ -81,7 +81,7 @@ class RenderInputs:
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class ServedFiles:
+class FilesInEffect:
     """The files that came from outside a backend's spec.
 
     Args:

@@ -57,7 +57,7 @@ def as_approved(ctx: ReconcileContext, stored: KeystoneIdentityBackend) -> Attac
     return replace(item, backend=kept.backend, held=kept.files) if kept else replace(item, held=files)
 
 
-def keep_served(
+def keep_in_effect(
     ctx: ReconcileContext, declared: Sequence[AttachedBackend], exclusions: Exclusions
 ) -> tuple[tuple[AttachedBackend, ...], tuple[ExcludedBackend, ...]]:
     """Return the backends to project, and the cause for each one whose change is held back."""

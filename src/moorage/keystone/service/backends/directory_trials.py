@@ -185,7 +185,7 @@ def _result(state: KeystoneState, request: TrialRequest, job: JsonObject) -> Tri
         at=state.now,
         trigger=request.trigger,
         declared=results.declared,
-        served=results.served,
+        in_effect=results.in_effect,
         change=state.trial_changes.get(uid),
         failure=f'Job "{name}": {state.pod_failures.get(name, "see its log")}',
     )

@@ -46,14 +46,14 @@ def project_all(backends: Iterable[AttachedBackend]) -> Domains:
     clashes = collisions(everyone) if ours else {}
     projected = [(item, _project_one(item, clashes)) for item in ours]
 
-    served = [item for item, found in projected if not isinstance(found, ExcludedBackend)]
-    trust_conflicts = _trust_conflicts(served)
-    served = [item for item in served if item.name not in trust_conflicts]
-    trust_conflicts = {**trust_conflicts, **_verification_conflicts(served)}
-    served = [item for item in served if item.name not in trust_conflicts]
-    verifying = next((item.name for item in served if _verifies(item)), "")
+    in_effect = [item for item, found in projected if not isinstance(found, ExcludedBackend)]
+    trust_conflicts = _trust_conflicts(in_effect)
+    in_effect = [item for item in in_effect if item.name not in trust_conflicts]
+    trust_conflicts = {**trust_conflicts, **_verification_conflicts(in_effect)}
+    in_effect = [item for item in in_effect if item.name not in trust_conflicts]
+    verifying = next((item.name for item in in_effect if _verifies(item)), "")
 
-    files = _Files(public=any(map(_is_public, served)))
+    files = _Files(public=any(map(_is_public, in_effect)))
     attached = []
     excluded = []
 
@@ -155,24 +155,24 @@ _UNVERIFIED_CONFLICT: Final = (
 """libldap has one TLS context per process, so one unverified directory could disable verification for all."""
 
 
-def _verification_conflicts(served: Sequence[AttachedBackend]) -> Mapping[str, str]:
+def _verification_conflicts(in_effect: Sequence[AttachedBackend]) -> Mapping[str, str]:
     """Return the backends whose TLS verification a kept backend would turn off, each with a message.
 
     While an unverified directory is kept, a backend that needs verification waits instead of displacing it.
     """
-    unverified = next((item.name for item in served if item.kept and _verifies(item) is False), "")
+    unverified = next((item.name for item in in_effect if item.kept and _verifies(item) is False), "")
     if not unverified:
         return {}
 
     why = f"backend {unverified} is already in use, and its spec.extraOptions[tls_req_cert] would apply here: remove it"
-    return {item.name: why for item in served if _verifies(item) and not item.kept}
+    return {item.name: why for item in in_effect if _verifies(item) and not item.kept}
 
 
-def _trust_conflicts(served: Sequence[AttachedBackend]) -> Mapping[str, str]:
+def _trust_conflicts(in_effect: Sequence[AttachedBackend]) -> Mapping[str, str]:
     """Explain which backends have incompatible TLS trust. Mounted backends win, then those with standard settings."""
-    mounted = {item.name for item in served if item.mounted}
-    kept = {item.name for item in served if item.kept}
-    ways = {item.name: way for item in served if (way := _custom_trust(item)) or _verifies(item) is not None}
+    mounted = {item.name for item in in_effect if item.mounted}
+    kept = {item.name for item in in_effect if item.kept}
+    ways = {item.name: way for item in in_effect if (way := _custom_trust(item)) or _verifies(item) is not None}
     first = min(ways, key=lambda name: (name not in kept, name not in mounted, bool(ways[name])), default="")
     return {
         name: f"{way}, which would break the logins of backend {first}"

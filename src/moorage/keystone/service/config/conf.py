@@ -87,12 +87,12 @@ def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
     return {name: text.encode() for name, text in files.items()}
 
 
-def kept_lines(keystone: Keystone, facts: ConfigInputs, running_files: Mapping[str, str]) -> Kept:
+def kept_lines(keystone: Keystone, facts: ConfigInputs, files_in_effect: Mapping[str, str]) -> Kept:
     """Find the running lines that the spec has lost. Raises ConfigFault if its policy cannot be read."""
     declared = Lines.declared(
         declared_options(keystone), keystone.spec.policy_overrides, _policy_rules(keystone, facts)
     )
-    lost = lost_lines(KIND.kind, Lines.mounted(running_files, "keystone.conf"), declared)
+    lost = lost_lines(KIND.kind, Lines.mounted(files_in_effect, "keystone.conf"), declared)
     return lost.unless_forced(keystone.metadata.annotations)
 
 
@@ -101,7 +101,7 @@ def reads_domain_files(config: str) -> bool:
     return _DOMAIN_OPTIONS.items() <= read_ini(config).get("identity", {}).items()
 
 
-def running_config_fits(keystone: Keystone, facts: ConfigInputs) -> bool:
+def config_in_effect_fits(keystone: Keystone, facts: ConfigInputs) -> bool:
     """Whether the running configuration can serve the current backends and cache, so that their edits need not wait."""
     running = read_ini(facts.running)
     if running.get("database", {}).get("connection") != NO_DATABASE:  # there is none, or it is another operator's

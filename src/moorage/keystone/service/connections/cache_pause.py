@@ -41,9 +41,9 @@ def resume(state: KeystoneState) -> Satisfied | Plan | Waiting:
 
 def _cache_changes(state: KeystoneState) -> bool:
     desired = state.desired.config
-    if not (state.inputs.running_config and isinstance(desired, Bundle)):
+    if not (state.inputs.config_in_effect and isinstance(desired, Bundle)):
         return False
 
-    before = read_ini(state.inputs.running_config).get("cache", {})
+    before = read_ini(state.inputs.config_in_effect).get("cache", {})
     after = read_ini(desired.data["keystone.conf"].decode()).get("cache", {})
     return before != after and "memcache_servers" in {*before, *after}

@@ -13,7 +13,7 @@ from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.rules import feature_problem
 from moorage.openstack.trial import cache, database
 from moorage.openstack.trial.connection import Connection, Unusable
-from moorage.openstack.trial.decide import Live, Progress, Trial, served_connection
+from moorage.openstack.trial.decide import Live, Progress, Trial, connection_in_effect
 from moorage.openstack.trial.job import TrialCommand, script
 from moorage.render.ini import read_ini
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
@@ -21,7 +21,7 @@ from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 from .cache_replicas import NOT_SHARED, several_replicas
 
 
-def with_served_database(inputs: Inputs, trial: Trial) -> Inputs:
+def with_database_in_effect(inputs: Inputs, trial: Trial) -> Inputs:
     current = trial.current
     if not isinstance(current, Connection):
         return replace(inputs, database_trial=trial)
@@ -30,27 +30,29 @@ def with_served_database(inputs: Inputs, trial: Trial) -> Inputs:
     return replace(inputs, keystone=keystone, database_trial=trial, connection=database.url_of(current))
 
 
-def with_served_cache(inputs: Inputs, live: Live, memcached: JsonObject | None) -> Inputs:
-    """Substitute the served cache while the declared one is held. `memcached` is the object of a `clusterRef`."""
+def with_cache_in_effect(inputs: Inputs, live: Live, memcached: JsonObject | None) -> Inputs:
+    """Substitute the cache in effect while the declared one is held. `memcached` is the object of a `clusterRef`."""
     keystone = inputs.keystone
     instance = keystone.instance
     declared = cache.cache_connection(keystone.spec.cache, (keystone.spec.extra_config or {}).get("cache"))
 
-    served = None
-    if declared.values and inputs.running_config:
-        served = served_connection(instance, cache.NAME, live) or cache.running_cache(read_ini(inputs.running_config))
+    in_effect = None
+    if declared.values and inputs.config_in_effect:
+        in_effect = connection_in_effect(instance, cache.NAME, live) or cache.cache_in_effect(
+            read_ini(inputs.config_in_effect)
+        )
 
     # Pods that already use such a Memcached keep it, because a busy cloud may not be able to serve without a cache.
     tested: Connection | Unusable = declared
-    if (fault := several_replicas(memcached)) and _servers(served) != _servers(declared):
+    if (fault := several_replicas(memcached)) and _servers(in_effect) != _servers(declared):
         field = "spec.cache.clusterRef"
         tested = Unusable(field, NOT_SHARED, f"{field}: the Memcached {fault}")
-        served = served or cache.cache_connection(None, None)
+        in_effect = in_effect or cache.cache_connection(None, None)
 
     command = TrialCommand(script("try_cache.py"), keystone.spec.pods)
-    trial = Trial(instance, cache.NAME, tested, served, command, keystone.metadata.annotations)
-    if served is not None and trial.is_pending:
-        keystone = _with_cache(keystone, served)
+    trial = Trial(instance, cache.NAME, tested, in_effect, command, keystone.metadata.annotations)
+    if in_effect is not None and trial.is_pending:
+        keystone = _with_cache(keystone, in_effect)
     return replace(inputs, keystone=keystone, cache_trial=trial)
 
 

@@ -1,4 +1,4 @@
-"""Keep the served value of a probed setting while it works and the declared one does not."""
+"""Keep the value in effect of a probed setting while it works and the declared one does not."""
 
 from dataclasses import replace
 
@@ -19,7 +19,7 @@ async def with_probed_settings(ctx: ReconcileContext, inputs: Inputs) -> Inputs:
         values = setting.values(inputs)
         if values and (hold := await _hold(ctx, inputs.keystone, setting, values)):
             holds = {**inputs.probe_holds, setting.condition: hold}
-            inputs = replace(setting.keep(inputs, values.served), probe_holds=holds)
+            inputs = replace(setting.keep(inputs, values.in_effect), probe_holds=holds)
         else:
             _stop_probes(ctx, inputs.keystone, setting)
 
@@ -33,12 +33,12 @@ async def with_probed_settings(ctx: ReconcileContext, inputs: Inputs) -> Inputs:
 
 async def _hold(ctx: ReconcileContext, keystone: Keystone, setting: ProbedSetting, values: Values) -> HeldChange | None:
     revision = f"{setting.revision_prefix}-{json_digest([*values])[:8]}"
-    if values.served == values.declared or is_forced(keystone.metadata.annotations, revision):
+    if values.in_effect == values.declared or is_forced(keystone.metadata.annotations, revision):
         return None
 
     rejection = stored_rejection(keystone.status, revision)
     subject = (KIND.resource, keystone.key)
-    old = await ctx.probes.check(ctx, subject, setting.probe(ctx, setting.name, values.served, False))
+    old = await ctx.probes.check(ctx, subject, setting.probe(ctx, setting.name, values.in_effect, False))
     new = await ctx.probes.check(ctx, subject, setting.probe(ctx, _declared_name(setting), values.declared, True))
 
     decision = decide(old.result, new.result, was_rejected=rejection is not None)

@@ -14,7 +14,7 @@ from moorage.runtime.probes import Probe
 
 
 class Values(NamedTuple):
-    served: str
+    in_effect: str
     declared: str
 
 
@@ -26,11 +26,11 @@ class ProbedSetting:
         name: one CamelCase word, which names the probes.
         condition: is False while an edit is tested or held back.
         revision_prefix: starts the value of the annotation that forces an edit.
-        values: returns None if there is nothing to compare. It must read the served value from the cluster, so that a
-            hold survives a restart.
-        keep: returns the inputs with the served value in place of the declared one.
+        values: returns None if there is nothing to compare. It must read the value in effect from the cluster, so that
+            a hold survives a restart.
+        keep: returns the inputs with the value in effect in place of the declared one.
         probe: tests one value under the given name. Its last argument says whether that is the declared value.
-        is_monitored: a health check probes the served value under the same name, so that probe must keep running.
+        is_monitored: a health check probes the value in effect under the same name, so that probe must keep running.
     """
 
     name: str
@@ -51,15 +51,15 @@ def url_probe(ctx: ReconcileContext, name: str, url: str, is_settled: bool) -> P
 
 def _public_endpoints(inputs: Inputs) -> Values | None:
     keystone = inputs.keystone
-    served = keystone.status.endpoint
+    in_effect = keystone.status.endpoint
     declared = keystone.public_endpoint
-    if served is None or url_fault(served) or keystone.internal_endpoint in (served, declared):
+    if in_effect is None or url_fault(in_effect) or keystone.internal_endpoint in (in_effect, declared):
         return None
 
     # A route moves to its new host name at once, which leaves no working address to keep.
     gateway = keystone.spec.gateway
-    moves_route = gateway is not None and gateway.hostname != urlsplit(served).hostname
-    return None if moves_route else Values(served, declared)
+    moves_route = gateway is not None and gateway.hostname != urlsplit(in_effect).hostname
+    return None if moves_route else Values(in_effect, declared)
 
 
 PROBED_SETTINGS: Final = (
@@ -69,7 +69,7 @@ PROBED_SETTINGS: Final = (
         condition=PUBLIC_ENDPOINT_READY,
         revision_prefix="endpoint",
         values=_public_endpoints,
-        keep=lambda inputs, _served: replace(inputs, keystone=inputs.keystone.with_served_endpoint()),
+        keep=lambda inputs, _served: replace(inputs, keystone=inputs.keystone.with_endpoint_in_effect()),
         probe=url_probe,
         is_monitored=True,
     ),

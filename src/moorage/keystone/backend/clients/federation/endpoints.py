@@ -9,7 +9,7 @@ from typing import Final
 from moorage.core.meta import JsonObject, text_at
 from moorage.keystone.backend.settings.federation.sidecar import FLOWS, base_of, redirect_path
 from moorage.keystone.backend.settings.oidc.variant import metadata_url
-from moorage.keystone.backend.settings.render_inputs import ServedFiles
+from moorage.keystone.backend.settings.render_inputs import FilesInEffect
 from moorage.keystone.backend.settings.saml.metadata import sign_on_url
 from moorage.keystone.types.federation import Oidc, OidcEndpoints, Saml
 
@@ -80,7 +80,7 @@ def saml_endpoints(saml: Saml, document: bytes) -> Iterator[Endpoint]:
         yield Endpoint(Role.SIGN_ON, url, f"spec.saml.idpMetadata.{name}")
 
 
-def oidc_endpoints(oidc: Oidc, files: ServedFiles, base: str, deployed_by: str | None = None) -> Iterator[Endpoint]:
+def oidc_endpoints(oidc: Oidc, files: FilesInEffect, base: str, deployed_by: str | None = None) -> Iterator[Endpoint]:
     document = json_object(files.document)
     roots = files.certificates or None
     clients = _clients(oidc, document, json_object(files.credential), base, deployed_by)

@@ -43,11 +43,11 @@ def with_lineage[State: BackendState](state: State, cloud: ExternalKeystone | No
     if state.adopts:
         return state
 
-    meta = state.served.metadata
-    keystone = cloud.metadata.uid if cloud else state.served.spec.keystone_ref.name
+    meta = state.in_effect.metadata
+    keystone = cloud.metadata.uid if cloud else state.in_effect.spec.keystone_ref.name
     backend = json_digest([keystone, meta.namespace, meta.name])
 
-    in_effect = state.served if state.mount.current else accepted_backend(state.served) or state.served
+    in_effect = state.in_effect if state.mount.current else accepted_backend(state.in_effect) or state.in_effect
     return replace(state, lineage=markers.Lineage(backend, tuple(_digests(in_effect).values())))
 
 
@@ -91,7 +91,7 @@ def _user_source(backend: KeystoneIdentityBackend) -> dict[str, object]:
 def claim_to(state: BackendState, domain: Domain) -> Claim:
     if domain.id == DEFAULT_DOMAIN_ID:
         return Claim.FOREIGN  # it hosts the service users
-    if markers.is_marked_by(domain, state.served):
+    if markers.is_marked_by(domain, state.in_effect):
         return Claim.OWNED
     if state.terminating:
         return Claim.FOREIGN  # a backend must not take a domain only to delete it
@@ -100,7 +100,7 @@ def claim_to(state: BackendState, domain: Domain) -> Claim:
 
     if markers.lineage_of(domain) == state.lineage:
         return Claim.OWNED
-    if is_forced(state.served.metadata.annotations, _revision(state, domain)):
+    if is_forced(state.in_effect.metadata.annotations, _revision(state, domain)):
         return Claim.OWNED
     return Claim.HELD  # another directory's users would get the accounts of their namesakes
 
@@ -124,7 +124,7 @@ def with_claimed_domain(state: BackendState, lookup: Lookup) -> Lookup:
 def held_succession(state: BackendState, domain: Domain) -> HeldChange:
     left = markers.lineage_of(domain)
     earlier = left.sources if left else ()
-    fields = tuple(path for path, digest in _digests(state.served).items() if digest not in earlier)
+    fields = tuple(path for path, digest in _digests(state.in_effect).items() if digest not in earlier)
 
     revision = _revision(state, domain)
     message = (

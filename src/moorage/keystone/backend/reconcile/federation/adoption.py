@@ -25,7 +25,7 @@ from .state import FederationState
 
 def adoption_after(state: FederationState) -> Adoption | None:
     """Return `status.adoption`. The original follows the cloud until the marker is set."""
-    stored = state.served.status.adoption
+    stored = state.in_effect.status.adoption
     if not state.is_external:
         return None
 
@@ -41,7 +41,7 @@ def adoption_after(state: FederationState) -> Adoption | None:
 
 
 def adoption_is_recorded(state: FederationState) -> RuleResult:
-    return SAVING if adoption_after(state) != state.served.status.adoption else None
+    return SAVING if adoption_after(state) != state.in_effect.status.adoption else None
 
 
 def _takes_over(state: FederationState) -> bool:
@@ -68,7 +68,7 @@ def _with_schema_version(state: FederationState, stored: Adoption) -> Adoption:
 
 def _with_declared_remote_id(state: FederationState, stored: Adoption) -> Adoption:
     """Record an edited issuer before it is registered, so that the next edit removes it again."""
-    adopted = adoption_of(state.served)
+    adopted = adoption_of(state.in_effect)
     if adopted is None:
         return stored
 
@@ -115,13 +115,13 @@ def provider_is_adopted(state: FederationState) -> RuleResult:
 def description_of(state: FederationState) -> str:
     """Return the description that the declared provider should have."""
     provider = state.declared_provider
-    if provider is not None and adoption_of(state.served):
-        return markers.marked_description(markers.unmarked_description(provider), state.served, markers.ADOPTED)
-    return marker(state.served)
+    if provider is not None and adoption_of(state.in_effect):
+        return markers.marked_description(markers.unmarked_description(provider), state.in_effect, markers.ADOPTED)
+    return marker(state.in_effect)
 
 
 def _deleted_by_hand(state: FederationState) -> RuleResult:
-    adopted = adoption_of(state.served)
+    adopted = adoption_of(state.in_effect)
     if adopted is None or state.objects is None:
         return None
     message = (
@@ -132,12 +132,12 @@ def _deleted_by_hand(state: FederationState) -> RuleResult:
 
 
 def provider_is_restored(state: FederationState) -> RuleResult:
-    if on_delete(state.served) != "Restore":
+    if on_delete(state.in_effect) != "Restore":
         return None
 
     provider = state.declared_provider
-    saved = saved_mapping(state.served)
-    adopted = adoption_of(state.served)
+    saved = saved_mapping(state.in_effect)
+    adopted = adoption_of(state.in_effect)
     objects = state.objects
     if provider is None or objects is None or not is_owned(state, provider):
         return None

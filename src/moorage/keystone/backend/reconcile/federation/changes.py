@@ -55,7 +55,7 @@ def provider_changes(state: FederationState) -> Iterator[Edit]:
     yield from mapping_changes(state)
     yield from _schema_changes(state)
 
-    spec = state.served.spec
+    spec = state.in_effect.spec
     if provider.remote_ids and desired.remote_id not in provider.remote_ids:
         path = "spec.oidc.issuer" if spec.oidc else "spec.saml.idpEntityID"
         before = ", ".join(sorted(provider.remote_ids))
@@ -78,7 +78,7 @@ def provider_changes(state: FederationState) -> Iterator[Edit]:
 
 def _schema_changes(state: FederationState) -> Iterator[Edit]:
     current = state.objects.original if state.objects else None
-    declared = declared_version(state.served.spec)
+    declared = declared_version(state.in_effect.spec)
     if current is None or not declared:
         return
 

@@ -38,7 +38,7 @@ def rules_are_declared(state: FederationState) -> RuleResult:
         return None
     is_disabled = state.objects and state.objects.providers and not state.deployed_by
     closed = " the identity provider is disabled" if is_disabled else " nobody can log in"
-    spec = state.served.spec
+    spec = state.in_effect.spec
     fix = "run `moorage lint` for the right spelling" if spec.mappings else "declare at least one rule"
     return Stalled("NoMappingRules", f"{why_no_rules(spec)}, so{closed}; {fix}")
 
@@ -83,7 +83,7 @@ def schema_hold_is_recorded(state: FederationState) -> RuleResult:
     New rules can make hand-made roles look mapped, so a hold that is not stored first could be lost.
     """
     is_held = state.objects is not None and isinstance(state.objects.schema_obstacle, HeldChange)
-    if not is_held or stored_hold(state.served, REMOVES_ASSIGNMENTS):
+    if not is_held or stored_hold(state.in_effect, REMOVES_ASSIGNMENTS):
         return None
     return Waiting("ApplyingMappings", "the hold of the schema version is being recorded", after=0.0)
 
@@ -115,7 +115,7 @@ def schema_is_current(state: FederationState) -> RuleResult:
     if not isinstance(obstacle, SchemaRefusal):
         return outcome_of(obstacle, after=_SCHEMA_POLL)
 
-    spec = state.served.spec
+    spec = state.in_effect.spec
     is_withheld = defaults_to_schema_3(spec) and not grants_project_roles(state.desired_objects.rules)
     effect = "without their projects, whose roles would be permanent" if is_withheld else "without it"
     message = (

@@ -73,7 +73,7 @@ def unprotected_providers_are_disabled(state: FederationState) -> RuleResult:
 
 def _disable_reason(state: FederationState) -> str:
     if not state.desired_objects.rules:
-        return why_no_rules(state.served.spec)
+        return why_no_rules(state.in_effect.spec)
     if state.mount.exists and not state.mount.carries:
         return "its Keystone no longer mounts this backend's configuration"
     return ""
@@ -114,7 +114,7 @@ def provider_exists(state: FederationState) -> RuleResult:
     desired = pair[0]
     remote_ids = tuple(_target_ids(state, desired, ()))
     return CreateProvider(
-        IdentityProvider(desired.provider, state.domain_id, False, remote_ids, description=marker(state.served))
+        IdentityProvider(desired.provider, state.domain_id, False, remote_ids, description=marker(state.in_effect))
     )
 
 
@@ -134,7 +134,7 @@ def provider_is_current(state: FederationState) -> RuleResult:
     changes: dict[str, Any] = {}
     if provider.description != description_of(state):
         changes["description"] = description_of(state)
-    target = (_adopted_ids if adoption_of(state.served) else _target_ids)(state, desired, provider.remote_ids)
+    target = (_adopted_ids if adoption_of(state.in_effect) else _target_ids)(state, desired, provider.remote_ids)
     if set(target) != set(provider.remote_ids):
         changes["remote_ids"] = target
     return UpdateProvider(provider.id, changes, ", ".join(changes)) if changes else None
@@ -142,7 +142,7 @@ def provider_is_current(state: FederationState) -> RuleResult:
 
 def _adopted_ids(state: FederationState, desired: DesiredObjects, present: tuple[str, ...]) -> list[str]:
     """Replace only remote IDs that the backend declared. A provider without any may serve any issuer, and gets none."""
-    adopted = adoption_of(state.served)
+    adopted = adoption_of(state.in_effect)
     if adopted is None or not (present or adopted.remote_ids):
         return []
 
@@ -157,7 +157,7 @@ def _target_ids(state: FederationState, desired: DesiredObjects, present: tuple[
         # Without remote IDs Keystone checks no issuer, so they stay until the sidecar and the mapping both check it.
         mapping = state.objects.mappings.get(desired.mapping, ()) if state.objects else ()
         return [] if is_projected(state) and same_rules(mapping, desired.rules) else list(present)
-    own = placeholder(state.served, desired.provider)
+    own = placeholder(state.in_effect, desired.provider)
     if any(desired.remote_id in item.remote_ids for item in renamed_providers(state)):
         return [own]
     earlier = [] if is_projected(state) else [item for item in present if item not in (own, desired.remote_id)]
@@ -180,7 +180,7 @@ def protocol_uses_our_mapping(state: FederationState) -> RuleResult:
 
 def unused_mapping_is_deleted(state: FederationState) -> RuleResult:
     """Delete the mapping that an edit needed, once the adopted protocol is back on its original one."""
-    if (pair := desired_and_observed(state)) is None or adoption_of(state.served) is None:
+    if (pair := desired_and_observed(state)) is None or adoption_of(state.in_effect) is None:
         return None
 
     desired, objects = pair
@@ -197,7 +197,7 @@ def adopted_provider_is_enabled(state: FederationState) -> RuleResult:
 
     Someone may have disabled it in an emergency, so it is only reported and never enabled.
     """
-    adopted = adoption_of(state.served)
+    adopted = adoption_of(state.in_effect)
     if adopted is None or state.objects is None or is_enabled(state):
         return None
     message = (
@@ -223,7 +223,7 @@ def earlier_providers_are_disabled(state: FederationState) -> RuleResult:
     if not is_projected(state):
         return None
     for provider in renamed_providers(state):
-        none = (placeholder(state.served, provider.id),)
+        none = (placeholder(state.in_effect, provider.id),)
         if is_shared(state, provider.id):
             others = [item for item in provider.remote_ids if item != state.desired_objects.remote_id]
             if len(others) < len(provider.remote_ids):
@@ -267,7 +267,7 @@ def earlier_objects_are_deleted(state: FederationState) -> RuleResult:
 
 def _earlier_names(state: FederationState) -> Iterator[str]:
     desired = state.desired_objects
-    names = [item.name for item in applied_of(state.served).identity_providers]
+    names = [item.name for item in applied_of(state.in_effect).identity_providers]
     names += [provider.id for provider in renamed_providers(state)]
     return (name for name in dict.fromkeys(names) if name != desired.provider)
 
@@ -280,7 +280,7 @@ def teardown(
     A mapping or provider that a foreign protocol uses is retained, because its users would otherwise be locked out.
     """
     objects = state.objects
-    record = recorded_provider(state.served, provider)
+    record = recorded_provider(state.in_effect, provider)
     if objects is None:
         return None
     found = objects.providers.get(provider)

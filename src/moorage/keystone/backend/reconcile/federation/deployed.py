@@ -51,10 +51,10 @@ def difference(state: FederationState) -> str:
 
     if provider.remote_ids != (desired.remote_id,):
         return f"{label} has other remote IDs than spec.oidc.issuer"
-    if not has_declared_effect(mapping.rules, state.served.spec):
+    if not has_declared_effect(mapping.rules, state.in_effect.spec):
         return f"mapping {mapping.id} has other rules than this backend, so the old access remains"
 
-    version = required_version(state.served.spec)
+    version = required_version(state.in_effect.spec)
     if version and mapping.version and version != mapping.version:
         line = f'to keep it, write mappingSchemaVersion: "{mapping.version}"'
         return f"mapping {mapping.id} has schema {mapping.version} instead of {version} ({line})"
@@ -105,7 +105,9 @@ def logins_have_stopped(state: FederationState) -> RuleResult:
 
 
 def nothing_is_restored(state: FederationState) -> RuleResult:
-    return release.refuse_restore(f"{state.deployed_by} writes them") if on_delete(state.served) == "Restore" else None
+    return (
+        release.refuse_restore(f"{state.deployed_by} writes them") if on_delete(state.in_effect) == "Restore" else None
+    )
 
 
 OBJECT_RULES: Final[Rules[FederationState]] = (

@@ -26,7 +26,7 @@ def with_mapped_groups(state: FederationState) -> FederationState:
     The new group is not created, and the old one keeps only the moved roles. Other edits go ahead.
     """
     replaced = _replaced_groups(state)
-    if not replaced or state.served.spec.groups != state.declared.spec.groups:
+    if not replaced or state.in_effect.spec.groups != state.declared.spec.groups:
         return state
 
     groups = _groups(state.declared)
@@ -40,7 +40,7 @@ def with_mapped_groups(state: FederationState) -> FederationState:
             lists[field] = (*(getattr(remaining, field, None) or ()), *kept) or None
         groups[old.name] = (remaining or old).model_copy(update=lists)
 
-    return replace(state, served=with_fields(state.served, groups=tuple(groups.values())))
+    return replace(state, in_effect=with_fields(state.in_effect, groups=tuple(groups.values())))
 
 
 def held_groups(state: FederationState) -> HeldChange | None:
@@ -68,7 +68,7 @@ def _replaced_groups(state: FederationState) -> dict[str, FederationGroup]:
 
     before = _groups(accepted)
     after = _groups(state.declared)
-    mapped = set(_mapped_names(state.served))
+    mapped = set(_mapped_names(state.in_effect))
 
     replaced = {}
     for name in sorted(after.keys() - before.keys() - mapped):

@@ -18,7 +18,7 @@ _MAPPING: Final = "Mapping"
 
 
 def provider_checks(state: FederationState) -> tuple[Check, ...]:
-    key = state.served.key
+    key = state.in_effect.key
     probe_again = f"moorage reconcile {KIND.kind} {key.name} -n {key.namespace}"
     checks = [
         *_obstacles(state),
@@ -26,7 +26,7 @@ def provider_checks(state: FederationState) -> tuple[Check, ...]:
         *(replace(check, next_command=probe_again) for check in state.provider),
     ]
 
-    if state.served.spec.saml:
+    if state.in_effect.spec.saml:
         message = "SAML offers no way to test the registration at the provider, so only a login can"
         checks.append(Check("ServiceProvider", Result.UNTESTABLE, "LoginNotTestable", message))
     return tuple(checks)
@@ -34,12 +34,12 @@ def provider_checks(state: FederationState) -> tuple[Check, ...]:
 
 def _obstacles(state: FederationState) -> Iterator[Check]:
     """Yield the first reason why logins fail, or may fail, although the provider works."""
-    was_served = state.served.status.accepted is not None
+    was_in_effect = state.in_effect.status.accepted is not None
     enabled = _is_enabled(state)
 
     if isinstance(state.desired, Expired):
         yield Check(_LOGINS, Result.FAILED, "MetadataExpired", state.desired.message)
-    elif was_served and enabled is False:
+    elif was_in_effect and enabled is False:
         message = "Keystone has no enabled identity provider for this backend"
         yield Check(_LOGINS, Result.FAILED, "IdentityProviderDisabled", message)
     elif not enabled:
@@ -52,7 +52,7 @@ def _obstacles(state: FederationState) -> Iterator[Check]:
 
 def _mapping_failure(state: FederationState) -> Iterator[Check]:
     was_looked_up = state.objects is not None and Result.PENDING not in state.objects.references.values()
-    health = state.served.status.health
+    health = state.in_effect.status.health
 
     if missing := missing_objects(state):
         yield Check(_MAPPING, Result.FAILED, OBJECT_MISSING, f"spec.mappings: {join_limited(missing, 3)}")
@@ -74,5 +74,5 @@ def _is_enabled(state: FederationState) -> bool | None:
     if stored is not None and stored.is_true:
         return True
 
-    health = state.served.status.health
+    health = state.in_effect.status.health
     return False if health and health.reason == "IdentityProviderDisabled" else None

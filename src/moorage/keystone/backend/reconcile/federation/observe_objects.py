@@ -70,13 +70,13 @@ async def with_objects(ctx: ReconcileContext, state: FederationState, identity: 
 async def _providers(
     state: FederationState, desired: DesiredObjects, identity: Identity
 ) -> Mapping[str, IdentityProvider]:
-    names = [desired.provider, *(item.name for item in applied_of(state.served).identity_providers)]
+    names = [desired.provider, *(item.name for item in applied_of(state.in_effect).identity_providers)]
     found = await asyncio.gather(*(identity.federation.provider(name) for name in dict.fromkeys(names)))
     return {item.id: item for item in found if item}
 
 
 async def _mappings(state: FederationState, desired: DesiredObjects, identity: Identity) -> list[MappingRules]:
-    names = [desired.mapping, *(item.mapping for item in applied_of(state.served).identity_providers)]
+    names = [desired.mapping, *(item.mapping for item in applied_of(state.in_effect).identity_providers)]
     found = await asyncio.gather(*(identity.federation.mapping(name) for name in dict.fromkeys(names)))
     return [item for item in found if item]
 
@@ -85,9 +85,9 @@ async def _original(
     state: FederationState, desired: DesiredObjects, found: FederationObjects, identity: Identity
 ) -> MappingRules | None:
     provider = found.providers.get(desired.provider)
-    is_known = markers.is_marked_by(provider, state.served) or recorded_provider(state.served, desired.provider)
+    is_known = markers.is_marked_by(provider, state.in_effect) or recorded_provider(state.in_effect, desired.provider)
     if is_known and not state.deployed_by:
-        adopted = adoption_of(state.served)
+        adopted = adoption_of(state.in_effect)
         id = adopted.mapping if adopted else None
     else:
         protocol = found.protocol(desired.provider, desired.protocol)
@@ -109,7 +109,7 @@ async def _replaced_mapping(
         return None
     if found.original and found.original.id == protocol.mapping_id:
         return found.original
-    if desired.mapping in found.mappings and not may_adopt(state.served):
+    if desired.mapping in found.mappings and not may_adopt(state.in_effect):
         return None  # someone pointed the protocol elsewhere
     return await identity.federation.mapping(protocol.mapping_id)
 
@@ -143,14 +143,14 @@ def _will_change(state: FederationState, desired: DesiredObjects, id: str) -> bo
         return not state.mount.carries and not any(item.enabled for item in owned_providers(state))
 
     is_current = state.objects is not None and desired.has_mapping_in(state.objects)
-    return bool(may_adopt(state.served) or adoption_of(state.served)) and not is_current
+    return bool(may_adopt(state.in_effect) or adoption_of(state.in_effect)) and not is_current
 
 
 async def _groups(state: FederationState, desired: DesiredObjects, identity: Identity) -> Mapping[str, str]:
     """Return the IDs of existing declared and recorded groups, by the backend's spelling of their names."""
     if state.found is None:
         return {}
-    names = [group.name for group in desired.groups] + [group.name for group in applied_of(state.served).groups]
+    names = [group.name for group in desired.groups] + [group.name for group in applied_of(state.in_effect).groups]
     if not names:
         return {}
     found = await identity.access.groups(state.found.id)
@@ -167,7 +167,7 @@ async def _in_other_case(state: FederationState, identity: Identity, name: str, 
     Only Keystone knows whether its database takes another spelling for the same group.
     """
     same = [id for other, id in found.items() if other.lower() == name.lower()]
-    for record in applied_of(state.served).groups:
+    for record in applied_of(state.in_effect).groups:
         if record.name == name and record.id and record.id in same:
             return record.id
 
@@ -184,7 +184,7 @@ async def _recheck_remote_id(state: FederationState, desired: DesiredObjects, id
 
 async def remote_id_owner(state: FederationState, desired: DesiredObjects, identity: Identity) -> str:
     """Return the foreign identity provider that has the desired remote ID, or ""."""
-    own = {desired.provider, *(item.name for item in applied_of(state.served).identity_providers)}
+    own = {desired.provider, *(item.name for item in applied_of(state.in_effect).identity_providers)}
     for provider in await identity.federation.providers():
         if desired.remote_id in provider.remote_ids and provider.id not in own:
             return provider.id

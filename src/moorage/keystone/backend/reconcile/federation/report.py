@@ -101,13 +101,13 @@ def _awaits_removals(state: FederationState) -> bool:
     During a hold, the record shows which removals are in effect, so it waits until Keystone has them.
     """
     is_unwritten = state.objects is None or state.failure is not None or bool(state.deployment_fault)
-    return is_unwritten and state.holds_spec and state.served.status.accepted is not None
+    return is_unwritten and state.holds_spec and state.in_effect.status.accepted is not None
 
 
 def _has_users(state: FederationState) -> bool:
     """Whether users may already have logged in. From then on, mapping rules and roles take effect at once."""
-    adopted = bool(state.served.status.adoption) and is_marked_by(state.declared_provider, state.served)
-    return adopted or state.served.status.accepted is not None
+    adopted = bool(state.in_effect.status.adoption) and is_marked_by(state.declared_provider, state.in_effect)
+    return adopted or state.in_effect.status.accepted is not None
 
 
 def _records(state: FederationState) -> JsonObject:
@@ -145,7 +145,7 @@ def _released(name: str) -> str:
 
 def _held_schema(state: FederationState) -> HeldChange | None:
     if state.objects is None:
-        return causes.stored_hold(state.served, causes.REMOVES_ASSIGNMENTS)
+        return causes.stored_hold(state.in_effect, causes.REMOVES_ASSIGNMENTS)
     obstacle = state.objects.schema_obstacle
     return obstacle if isinstance(obstacle, HeldChange) else None
 
@@ -248,7 +248,7 @@ def _details(state: FederationState) -> JsonObject:
 
 def _deletion_conditions(state: FederationState) -> Sequence[Condition]:
     """Report a disabled provider immediately, because the Keystone controller waits for it before changing pods."""
-    if is_released(state.served) or state.deployment_fault or not logins_are_disabled(state):
+    if is_released(state.in_effect) or state.deployment_fault or not logins_are_disabled(state):
         return state.stored_conditions
     closed = conditions.false(FEDERATION_OBJECTS_READY, "IdentityProviderDisabled", "nobody can log in any more")
     if state.admin_fault:

@@ -22,9 +22,9 @@ def held_return(state: FederationState, provider: IdentityProvider) -> HeldChang
     if state.inherits_domain:
         return None  # the claim to the domain covered the source of users
 
-    sources = (markers.retained_source(provider), source_digest(state.served))
+    sources = (markers.retained_source(provider), source_digest(state.in_effect))
     revision = f"{ID_REVISION_PREFIX}{json_digest([provider.id, *sources])}"
-    if sources[0] == sources[1] or is_forced(state.served.metadata.annotations, revision):
+    if sources[0] == sources[1] or is_forced(state.in_effect.metadata.annotations, revision):
         return None
 
     message = (
@@ -32,4 +32,4 @@ def held_return(state: FederationState, provider: IdentityProvider) -> HeldChang
         " With these settings, users may get new IDs or the accounts of earlier users. Restore the earlier values,"
         " or set another identityProviderName"
     )
-    return HeldChange(causes.ADOPTION_DIFFERS, revision, message, source_fields(state.served))
+    return HeldChange(causes.ADOPTION_DIFFERS, revision, message, source_fields(state.in_effect))

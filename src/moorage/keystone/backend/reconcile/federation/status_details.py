@@ -18,7 +18,7 @@ from .state import FederationState, StatusDetails
 
 
 def details_of(ctx: ReconcileContext, state: FederationState, obj: JsonObject, inputs: RenderInputs) -> StatusDetails:
-    backend = state.served
+    backend = state.in_effect
     return StatusDetails(
         document=inputs.document if isinstance(inputs.document, Document) else None,
         sp_metadata=_sp_metadata(ctx, backend),

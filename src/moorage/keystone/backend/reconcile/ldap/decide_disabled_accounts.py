@@ -19,8 +19,8 @@ from .state import DirectoryState
 
 def detection_is_recorded(state: DirectoryState) -> RuleResult:
     """End the reconcile once a new record is known, because the settings are rendered from the status."""
-    is_new = state.disabled_accounts not in (None, recorded(state.served))
-    if is_new and uses_enabled_defaults(state.served.spec.extra_options or {}):
+    is_new = state.disabled_accounts not in (None, recorded(state.in_effect))
+    if is_new and uses_enabled_defaults(state.in_effect.spec.extra_options or {}):
         return Waiting(
             "WaitingForProjection", "the directory's flag for disabled accounts is being recorded", after=1.0
         )
@@ -28,8 +28,8 @@ def detection_is_recorded(state: DirectoryState) -> RuleResult:
 
 
 def essential_accounts_stay(state: DirectoryState) -> RuleResult:
-    record = recorded(state.served)
-    if not record.would_exclude or not uses_enabled_defaults(state.served.spec.extra_options or {}):
+    record = recorded(state.in_effect)
+    if not record.would_exclude or not uses_enabled_defaults(state.in_effect.spec.extra_options or {}):
         return None
 
     message = (

@@ -32,7 +32,7 @@ from .state import DirectoryState
 
 async def with_disabled_accounts(ctx: ReconcileContext, state: DirectoryState) -> DirectoryState:
     """Add the record to store. It is left out while it is unknown whom the flag would exclude."""
-    backend = state.served
+    backend = state.in_effect
     found = detected(backend, state.directory)
     is_settled = found == recorded(backend) and not found.would_exclude
     if is_settled or state.terminating:
@@ -43,10 +43,10 @@ async def with_disabled_accounts(ctx: ReconcileContext, state: DirectoryState) -
     if is_hold_forced or not uses_enabled_defaults(backend.spec.extra_options or {}):
         return replace(state, disabled_accounts=found)
 
-    served = _served_options(ctx, state)
-    if served is None:
+    in_effect = _options_in_effect(ctx, state)
+    if in_effect is None:
         return state
-    if enabled_options(served) != EVERYONE_ENABLED:
+    if enabled_options(in_effect) != EVERYONE_ENABLED:
         return replace(state, disabled_accounts=found)
 
     names = await _excluded_essential_users(state, found)
@@ -55,14 +55,14 @@ async def with_disabled_accounts(ctx: ReconcileContext, state: DirectoryState) -
     return replace(state, disabled_accounts=found.model_copy(update={"would_exclude": tuple(names) or None}))
 
 
-def _served_options(ctx: ReconcileContext, state: DirectoryState) -> Mapping[str, str] | None:
+def _options_in_effect(ctx: ReconcileContext, state: DirectoryState) -> Mapping[str, str] | None:
     """Return the options that this backend has in effect, or None if Keystone could not be asked for them."""
-    if state.served.status.domain_id is None:
+    if state.in_effect.status.domain_id is None:
         return {}
     if state.stores_config:
         return api_config.section_of(state.external.stored or {}) if state.external else None
 
-    files = ldap_files(ctx, state.served) or {}
+    files = ldap_files(ctx, state.in_effect) or {}
     mounted = mounted_config(state.domain_name, files, files)
     return mounted.extra if mounted else {}
 
@@ -72,8 +72,8 @@ async def _excluded_essential_users(state: DirectoryState, found: DisabledAccoun
     if server is None or state.identity is None or state.found is None:
         return None
 
-    section = section_of(state.served.spec, found)
-    edit = OptionsEdit(section, section, state.served.spec)
+    section = section_of(state.in_effect.spec, found)
+    edit = OptionsEdit(section, section, state.in_effect.spec)
 
     async def excluded(names: Collection[str]) -> Collection[str]:
         return await asyncio.to_thread(excluded_users, server, edit, names)

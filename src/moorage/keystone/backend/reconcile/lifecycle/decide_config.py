@@ -11,7 +11,7 @@ from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.runtime.rules import Unknown
 
 
-def declared_settings_are_served(state: BackendState) -> RuleResult:
+def declared_settings_are_in_effect(state: BackendState) -> RuleResult:
     return causes.outcome_of(state.held_for(*causes.EDITS, *causes.FAULTS, causes.TRIAL_FAILED), after=POLL)
 
 
@@ -44,7 +44,7 @@ def keystone_accepts_backend(state: BackendState) -> RuleResult:
     """Relay why the Keystone controller skipped this backend. The message may be one reconcile old."""
     if state.mount.carries or state.keystone is None or not state.keystone.skip_message:
         return None
-    detail = f"{state.served.spec.keystone_ref.label} last reported: {state.keystone.skip_message}"
+    detail = f"{state.in_effect.spec.keystone_ref.label} last reported: {state.keystone.skip_message}"
     if state.is_external:
         return Waiting("WaitingForProjection", f"its files are not published; {detail}", after=POLL)
     return Waiting("WaitingForProjection", f"{state.file} is not mounted; {detail}{still_enabled(state)}", after=POLL)

@@ -27,7 +27,7 @@ def deletion_step[State: BackendState](state: State, rules: Rules[State]) -> Pla
 
 def nothing_to_finalize(state: BackendState) -> RuleResult:
     """Finish if our finalizer is gone or this version does not know the backend type."""
-    return Finalized() if not state.holds_finalizer or state.served.spec.type not in VARIANTS else None
+    return Finalized() if not state.holds_finalizer or state.in_effect.spec.type not in VARIANTS else None
 
 
 def keystone_is_gone(observed: BackendState) -> RuleResult:
@@ -38,7 +38,7 @@ def keystone_is_gone(observed: BackendState) -> RuleResult:
     if observed.keystone is not None and not observed.keystone.terminating:
         return None
     state = "does not exist" if observed.keystone is None else "is being deleted"
-    return _retain_and_finalize(observed, f"{observed.served.spec.keystone_ref.label} {state}")
+    return _retain_and_finalize(observed, f"{observed.in_effect.spec.keystone_ref.label} {state}")
 
 
 def configuration_is_gone(state: BackendState) -> RuleResult:
@@ -51,7 +51,7 @@ def configuration_is_gone(state: BackendState) -> RuleResult:
         return None  # the mounted file belongs to the conflicting backend
     if state.mount.carries:
         return _deleting(f"waiting until the Keystone Deployment no longer mounts {file}{_delay_details(state)}")
-    if state.mount.exists and not state.mount.rolled_out and state.served.status.domain_id:
+    if state.mount.exists and not state.mount.rolled_out and state.in_effect.status.domain_id:
         return _deleting(f"waiting until every replica runs without {file}{_delay_details(state)}")
     return None
 
@@ -110,7 +110,7 @@ def api_is_ready_for_deletion(state: BackendState) -> RuleResult:
         return None
     what = state.deleted_objects
     why = f" ({state.keystone.api_message})" if state.is_external else ""
-    label = state.served.spec.keystone_ref.label
+    label = state.in_effect.spec.keystone_ref.label
     return _deleting(f"waiting for the API of {label} to delete {what}{why}. {state.recovery_hint}")
 
 
@@ -140,7 +140,7 @@ def no_create_is_pending(state: BackendState) -> RuleResult:
 
 def _create_may_be_pending(state: BackendState) -> bool:
     """Whether no domain is recorded and the last reconcile failed, found Keystone down, or was interrupted."""
-    status = state.served.status
+    status = state.in_effect.status
     ready = state.stored(DOMAIN_READY)
     if (status.domain_id and not status.domain_lost) or any(item.reason == "DomainDeleted" for item in state.events):
         return False
@@ -179,7 +179,7 @@ def _retain_and_finalize(state: BackendState, why: str) -> Finalized:
             f"{why}; the backend is released and {domain}",
         )
     ]
-    left = applied_of(state.served).identity_providers
+    left = applied_of(state.in_effect).identity_providers
     if left:
         names = ", ".join(item.name for item in left)
         events.insert(

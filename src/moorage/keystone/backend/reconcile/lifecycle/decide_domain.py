@@ -46,7 +46,9 @@ def keystone_exists(state: BackendState) -> RuleResult:
     if state.keystone is not None:
         return None
     hint = f"; {MISSING_KIND}" if state.other_kind_exists else ""
-    return Waiting("KeystoneNotFound", f"{state.served.spec.keystone_ref.label} does not exist in this namespace{hint}")
+    return Waiting(
+        "KeystoneNotFound", f"{state.in_effect.spec.keystone_ref.label} does not exist in this namespace{hint}"
+    )
 
 
 def keystone_is_not_terminating(state: BackendState) -> RuleResult:
@@ -60,7 +62,7 @@ def keystone_api_is_ready(state: BackendState, after: float | None = None) -> Ru
         return None
     why = f": {state.keystone.api_message}" if state.keystone.api_message else ""
     what = (
-        f"{state.served.spec.keystone_ref.label} is not usable"
+        f"{state.in_effect.spec.keystone_ref.label} is not usable"
         if state.is_external
         else f"the API of Keystone {state.keystone.name} is not up"
     )
@@ -128,8 +130,8 @@ def managed_domain_exists(state: BackendState) -> RuleResult:
     if state.adopts or state.found is not None:
         return None
 
-    desired = state.served.spec.domain
-    return CreateDomain(desired.name, domain_id_of(state.served.metadata.uid), desired.description)
+    desired = state.in_effect.spec.domain
+    return CreateDomain(desired.name, domain_id_of(state.in_effect.metadata.uid), desired.description)
 
 
 def domain_is_current(state: BackendState) -> RuleResult:
@@ -137,7 +139,7 @@ def domain_is_current(state: BackendState) -> RuleResult:
     found = state.found
     if state.adopts or found is None:
         return None
-    desired = state.served.spec.domain
+    desired = state.in_effect.spec.domain
     changes: dict[str, str | bool] = {}
     if found.name != desired.name:
         changes["name"] = desired.name

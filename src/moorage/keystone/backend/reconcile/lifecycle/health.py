@@ -1,4 +1,4 @@
-"""Check whether users can log in through a backend, with the settings that are served."""
+"""Check whether users can log in through a backend, with the settings in effect."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -21,12 +21,12 @@ def checks_of(state: BackendState, own: Iterable[Check]) -> tuple[Check, ...]:
 
 def _keystone_failure(state: BackendState) -> Iterator[Check]:
     health = state.keystone_health
-    spares_sign_on = health.reason == "PasswordLoginDisabled" and state.served.spec.type != "LDAP"
+    spares_sign_on = health.reason == "PasswordLoginDisabled" and state.in_effect.spec.type != "LDAP"
     if health.is_failing and (health.reason in _ADMINISTRATOR_REFUSED or spares_sign_on):
-        message = f"{state.served.spec.keystone_ref.label} cannot be queried: {health.message}"
+        message = f"{state.in_effect.spec.keystone_ref.label} cannot be queried: {health.message}"
         yield Check("Keystone", Result.UNTESTABLE, "KeystoneNotAsked", message, next_command=health.next_command)
     elif health.is_failing:
-        message = f"{state.served.spec.keystone_ref.label} is failing: {health.reason}: {health.message}"
+        message = f"{state.in_effect.spec.keystone_ref.label} is failing: {health.reason}: {health.message}"
         yield Check("Keystone", Result.FAILED, "KeystoneFailing", message, next_command=health.next_command)
 
 
@@ -35,7 +35,7 @@ def _domain_failure(state: BackendState) -> Iterator[Check]:
         yield Check("Domain", Result.FAILED, "DomainDisabled", f"domain {state.domain_name!r} is disabled")
 
     is_missing = isinstance(state.lookup, Lookup) and state.found is None
-    if is_missing and state.served.status.domain_id:
+    if is_missing and state.in_effect.status.domain_id:
         yield Check("Domain", Result.FAILED, "DomainNotFound", f"domain {state.domain_name!r} no longer exists")
 
 

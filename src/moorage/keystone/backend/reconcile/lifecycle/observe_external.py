@@ -16,9 +16,9 @@ from moorage.runtime.context import ReconcileContext
 
 def with_keystone[State: BackendState](ctx: ReconcileContext, state: State, keystone: ExternalKeystone) -> State:
     """Add the Keystone's state and its client. A terminating one still serves, because it waits for its backends."""
-    identity = identity_of(ctx, keystone, partial(metrics.called, state.served.key))
+    identity = identity_of(ctx, keystone, partial(metrics.called, state.in_effect.key))
     why = identity.message if isinstance(identity, Fault) else _api_fault(keystone)
-    ours = state.name, state.served.metadata.generation
+    ours = state.name, state.in_effect.metadata.generation
     skipped = (item for item in keystone.status.skipped_backends if (item.name, item.observed_generation) == ours)
     facts = KeystoneFacts(
         name=keystone.metadata.name,
@@ -42,8 +42,10 @@ def with_keystone[State: BackendState](ctx: ReconcileContext, state: State, keys
 def _awaits_file_release(ctx: ReconcileContext, state: BackendState, keystone: ExternalKeystone) -> bool:
     if state.stores_config:
         return False
-    name = keystone.metadata.name + (DOMAINS_SUFFIX if state.served.spec.ldap else FEDERATION_SUFFIX)
-    return bool(released_files.pending(ctx.cache.get(SECRETS, Key(keystone.metadata.namespace, name)), [state.served]))
+    name = keystone.metadata.name + (DOMAINS_SUFFIX if state.in_effect.spec.ldap else FEDERATION_SUFFIX)
+    return bool(
+        released_files.pending(ctx.cache.get(SECRETS, Key(keystone.metadata.namespace, name)), [state.in_effect])
+    )
 
 
 def _api_fault(keystone: ExternalKeystone) -> str:

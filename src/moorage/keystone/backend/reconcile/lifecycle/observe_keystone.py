@@ -36,11 +36,11 @@ from .observe_conflicts import conflicts_of, successors_of
 
 
 class Subject(NamedTuple):
-    """A stored backend. `served` has the previous settings if the gate finds that its edit is `held`."""
+    """A stored backend. `in_effect` has the previous settings if the gate finds that its edit is `held`."""
 
     obj: JsonObject
     declared: KeystoneIdentityBackend
-    served: KeystoneIdentityBackend
+    in_effect: KeystoneIdentityBackend
     held: HeldChange | None
     removal: Removal | None
 
@@ -84,7 +84,7 @@ def _delivery(backend: KeystoneIdentityBackend, cloud: ExternalKeystone | None) 
 
 async def with_draining[State: BackendState](ctx: ReconcileContext, state: State) -> State:
     mount = state.mount
-    if mount.current and mount.rolled_out and await old_pods_remain(ctx, state.served):
+    if mount.current and mount.rolled_out and await old_pods_remain(ctx, state.in_effect):
         return replace(state, mount=replace(mount, draining=True))
     return state
 
@@ -145,7 +145,7 @@ def _with_identity[State: BackendState](ctx: ReconcileContext, state: State) -> 
     keystone = state.keystone
     if keystone is None:
         return state
-    namespace = state.served.metadata.namespace
+    namespace = state.in_effect.metadata.namespace
     password, fault = _password(data_of(ctx, namespace, keystone.admin_secret), keystone.admin_secret)
     if fault:
         return replace(state, admin_fault=fault)
@@ -162,7 +162,7 @@ def _with_identity[State: BackendState](ctx: ReconcileContext, state: State) -> 
             return replace(state, keystone=replace(keystone, api_ready=False, api_message=why))
         login = shared_login(tokens, replace(login, password=password_of(secret)), record)
 
-    counted = partial(metrics.called, state.served.key)
+    counted = partial(metrics.called, state.in_effect.key)
     return replace(state, identity=Identity(ctx.workloads, login, tokens, counted))
 
 
@@ -186,7 +186,7 @@ def with_fix(state: BackendState, error: IdentityError) -> str:
 def can_query(state: BackendState) -> bool:
     keystone = state.keystone
     is_usable = keystone is not None and keystone.api_ready and not keystone.terminating
-    return is_usable and state.served.spec.type in VARIANTS
+    return is_usable and state.in_effect.spec.type in VARIANTS
 
 
 def is_new_domain(state: BackendState) -> bool:
@@ -197,7 +197,7 @@ def is_new_domain(state: BackendState) -> bool:
 async def find_domain(state: BackendState, identity: Identity, *, follows_rename: bool) -> Lookup:
     """Look up the domain by the IDs that prove ownership, and by name only if necessary."""
     if state.adopts:
-        recorded = state.served.status.domain_id
+        recorded = state.in_effect.status.domain_id
         found = await identity.domain(recorded) if recorded and follows_rename else None
         return Lookup(None, found or await identity.domain_named(state.domain_name))
 
@@ -214,7 +214,7 @@ async def find_domain(state: BackendState, identity: Identity, *, follows_rename
 
 async def _managed_domains(state: BackendState, identity: Identity) -> Lookup:
     own = None
-    for id in own_ids(state.served):
+    for id in own_ids(state.in_effect):
         own = own or await identity.domain(id)
     if state.terminating or (own is not None and own.name == state.domain_name):
         return Lookup(own, own)

@@ -77,7 +77,7 @@ def ready_condition(state: BackendState, required: Sequence[Condition]) -> Condi
 
 def for_generation(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> tuple[Condition, ...]:
     cause = f"{outcome.reason}: {outcome.message}" if isinstance(outcome, Waiting | Failed) else ""
-    return conditions.for_generation(found, state.served.metadata.generation, cause)
+    return conditions.for_generation(found, state.in_effect.metadata.generation, cause)
 
 
 def config_condition(state: BackendState, result: RuleResult, proof: str, note: str = "") -> Condition:
@@ -99,7 +99,7 @@ def first_hold(*results: RuleResult) -> HeldChange | None:
 
 def domain_status(state: BackendState, domain: Condition) -> JsonObject:
     """Record the confirmed domain ID, which is never cleared."""
-    if state.found is None or not domain.is_true or state.found.id == state.served.status.domain_id:
+    if state.found is None or not domain.is_true or state.found.id == state.in_effect.status.domain_id:
         return {}
     return {"domainID": state.found.id}
 
@@ -118,12 +118,12 @@ def accepted_status(state: BackendState, *, in_effect: bool) -> JsonObject:
     if not in_effect and not state.holds_spec:
         return {}
 
-    record = identity_gate.with_replaced_conditions(record_of(state.served), state.served, state.declared)
-    stored = state.served.status.accepted
+    record = identity_gate.with_replaced_conditions(record_of(state.in_effect), state.in_effect, state.declared)
+    stored = state.in_effect.status.accepted
     if stored and state.held_for(*causes.FAULTS) and record.settings == stored.settings:
         return {}  # so that a force-rollout annotation still applies once the fault is fixed
     if state.mount.outdated:
-        record = identity_gate.with_served_provider(record, state.served)
+        record = identity_gate.with_provider_in_effect(record, state.in_effect)
     return {"accepted": record.model_dump(mode="json", by_alias=True, exclude_none=True)}
 
 
@@ -213,7 +213,7 @@ def events_of(
     """Return the changes made, and warnings that include failed lookups which no condition shows."""
     events = list(state.events)
     domain = found[0]
-    if state.adopts and domain.is_true and state.found is not None and not state.served.status.domain_id:
+    if state.adopts and domain.is_true and state.found is not None and not state.in_effect.status.domain_id:
         events.append(
             Event("Normal", "DomainAdopted", f"attached to domain {state.domain_name!r} (id {state.found.id})")
         )
@@ -241,7 +241,7 @@ def _warnings(state: BackendState, outcome: Outcome, found: Sequence[Condition])
         yield "IdentityBackendSkipped", why
     yield from ((item.reason, item.message) for item in found if item.reason == CHANGE_HELD_BACK)
     if keystone := state.keystone:
-        known = advisories.warnings(state.served.spec, keystone.name, keystone.image_tag)
+        known = advisories.warnings(state.in_effect.spec, keystone.name, keystone.image_tag)
         yield from (("KeystoneVulnerable", text) for text in known)
     types = (FEDERATION_OBJECTS_READY, MAPPINGS_READY, ROLES_READY)
     yield from ((item.reason, item.message) for item in found if item.type in types and item.reason in _WARNING_REASONS)

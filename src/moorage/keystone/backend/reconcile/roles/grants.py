@@ -48,15 +48,15 @@ class GrantReader:
 
         confirmed.groups = skipped | {group: grants for group, grants in due.items() if grants <= found}
         if len(by_group) <= RECHECKS_PER_RECONCILE:  # such a backend skips no group, so it needs no memory
-            self._backends.pop(state.served.key, None)
+            self._backends.pop(state.in_effect.key, None)
         return found.union(*skipped.values())
 
     def _confirmed(self, state: BackendState, identity: Identity) -> _Confirmed:
         """Start again after an edit, and after `moorage reconcile`, which changes an annotation."""
-        meta = state.served.metadata
+        meta = state.in_effect.metadata
         inputs = (identity.url, meta.uid, meta.generation, meta.annotations, state.holds_spec)
 
-        key = state.served.key
+        key = state.in_effect.key
         if key not in self._backends or self._backends[key].inputs != inputs:
             self._backends[key] = _Confirmed(inputs)
         return self._backends[key]

@@ -56,7 +56,7 @@ def suspected_typo(state: BackendState) -> HeldChange | None:
 def replacements(state: BackendState) -> dict[Assignment, Entry]:
     """Pair new assignments with the removed ones that they resemble. An earlier edit's entry delays no removal."""
     removed = _removed(state)
-    accepted = accepted_backend(state.served) if removed else None
+    accepted = accepted_backend(state.in_effect) if removed else None
     if accepted is None:
         return {}
 
@@ -108,7 +108,7 @@ def _closest[Named: (Assignment, Entry)](names: tuple[str, str, str], candidates
 
 
 def _stored_pairs(state: BackendState) -> dict[str, str]:
-    rejections = state.served.status.rejections or ()
+    rejections = state.in_effect.status.rejections or ()
     return next((item.in_effect or {} for item in rejections if item.cause == SUSPECTED_TYPO), {})
 
 

@@ -44,10 +44,10 @@ class OptionsEdit:
     """The `[ldap]` section in effect, and the one that `spec` declares.
 
     `is_revert` means that the edit returns to the search from before the last rollout. `had_default_flag` means that
-    the manifest of the served section had no `user_enabled_*` option.
+    the manifest of the section in effect had no `user_enabled_*` option.
     """
 
-    served: Mapping[str, str] = field(repr=False)
+    in_effect: Mapping[str, str] = field(repr=False)
     declared: Mapping[str, str] = field(repr=False)
     spec: Spec
     is_revert: bool = False
@@ -62,7 +62,7 @@ class OptionsEdit:
 
     @cached_property
     def before(self) -> dict[str, str]:
-        return effective_options({"ldap": self.served})
+        return effective_options({"ldap": self.in_effect})
 
     @cached_property
     def after(self) -> dict[str, str]:
@@ -81,16 +81,16 @@ class OptionsEdit:
         stated = {option.name for option in OPTIONS if option.value(self.spec.ldap) is not None}
         stated |= (self.spec.extra_options or {}).keys()
 
-        dropped = self.served.keys() - stated - self._served_defaults
+        dropped = self.in_effect.keys() - stated - self._defaults_in_effect
         return [name for name in self.changed if name in dropped]
 
     @property
-    def _served_defaults(self) -> set[str]:
-        """The served options that Moorage has added."""
-        flag = enabled_options(self.served)
+    def _defaults_in_effect(self) -> set[str]:
+        """The options in effect that Moorage has added."""
+        flag = enabled_options(self.in_effect)
         if not self.had_default_flag and flag != EVERYONE_ENABLED:
             return set()
-        return {*flag} if stated_filter(self.served.get("user_filter", "")) else {*flag, "user_filter"}
+        return {*flag} if stated_filter(self.in_effect.get("user_filter", "")) else {*flag, "user_filter"}
 
     @property
     def omits_restriction(self) -> bool:
@@ -101,7 +101,7 @@ class OptionsEdit:
     def starts_tls_by_default(self) -> bool:
         """Whether a connection in plain text gets STARTTLS only because a CA is named."""
         assert self.spec.ldap is not None
-        return not is_encrypted(self.served) and implies_start_tls(self.spec.ldap, self.spec.extra_options or {})
+        return not is_encrypted(self.in_effect) and implies_start_tls(self.spec.ldap, self.spec.extra_options or {})
 
     @property
     def must_pass(self) -> bool:
@@ -136,15 +136,15 @@ class OptionsEdit:
 
     @property
     def today(self) -> dict[str, str]:
-        """The search in effect, on the declared connection. The served password may be unknown or no longer valid."""
-        return self._with_served(self.changed)
+        """The search in effect, on the declared connection. The password in effect may be unknown or invalid."""
+        return self._with_in_effect(self.changed)
 
     @property
     def restored(self) -> dict[str, str]:
         """The declared options, as they would be with the omitted ones."""
         ours = enabled_options(self.declared).keys() - (self.spec.extra_options or {}).keys()
         replaces_ours = any(name.startswith(ENABLED_PREFIX) for name in self.omitted)
-        return self._with_served({*self.omitted, *(ours if replaces_ours else ())})
+        return self._with_in_effect({*self.omitted, *(ours if replaces_ours else ())})
 
     @cached_property
     def sections(self) -> dict[str, Mapping[str, str]]:
@@ -173,7 +173,7 @@ class OptionsEdit:
     def omissions(self, names: Collection[str], intent: str) -> str:
         """List omitted options with their defaults, and say what to write. `intent` starts the last sentence."""
         omitted = ", ".join(
-            f"{path_of(name)} (now {escaped(stated_filter(self.served[name]))}, default {self.shown(name)})"
+            f"{path_of(name)} (now {escaped(stated_filter(self.in_effect[name]))}, default {self.shown(name)})"
             for name in names
         )
         return f"omits {omitted}. Restore the omitted lines. {intent}, set the default explicitly"
@@ -192,9 +192,9 @@ class OptionsEdit:
         value = stated_filter(self.declared.get(name) or self.after.get(name, ""))
         return escaped(value) or ("(objectClass=*)" if name.endswith("_filter") else "none")
 
-    def _with_served(self, names: Collection[str]) -> dict[str, str]:
+    def _with_in_effect(self, names: Collection[str]) -> dict[str, str]:
         others = {name: value for name, value in self.declared.items() if name not in names}
-        return others | {name: value for name, value in self.served.items() if name in names}
+        return others | {name: value for name, value in self.in_effect.items() if name in names}
 
 
 def path_of(option: str) -> str:

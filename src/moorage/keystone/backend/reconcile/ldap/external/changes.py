@@ -45,7 +45,7 @@ def file_changes(state: DirectoryState) -> Iterator[Edit]:
     The installed file cannot be read, but a user's ID is a hash of the domain and the ID attribute's value.
     """
     probed = state.directory
-    ldap = state.served.spec.ldap
+    ldap = state.in_effect.spec.ldap
     if state.external is None or ldap is None:
         return
 

@@ -20,7 +20,7 @@ from .state import IGNORED
 
 
 def published_options(state: DirectoryState) -> dict[str, str]:
-    return section_of(state.served.spec, state.served.status.disabled_accounts)
+    return section_of(state.in_effect.spec, state.in_effect.status.disabled_accounts)
 
 
 def published_revision(state: DirectoryState) -> str:
@@ -30,7 +30,7 @@ def published_revision(state: DirectoryState) -> str:
 def _export_advice(state: DirectoryState) -> str:
     """Name the detected options, which `moorage export` lacks because it does not contact the directory."""
     published = published_options(state)
-    if published == section_of(state.served.spec):
+    if published == section_of(state.in_effect.spec):
         return ""
 
     names = [name for name in published if name.startswith((ENABLED_PREFIX, "user_filter"))]
@@ -70,7 +70,7 @@ def _may_be_searched_soon(state: DirectoryState) -> bool:
     if probed.server or probed.reason == PROBE_PENDING:
         return True
 
-    health = state.served.status.health
+    health = state.in_effect.status.health
     return probed.is_inconclusive and health is not None and DIRECTORY_CHECK in (health.reached or {})
 
 

@@ -56,8 +56,8 @@ def _last_known(state: DirectoryState) -> InstalledFile:
     if stored := recorded(state).installed:
         return stored
 
-    accepted = accepted_backend(state.served)
-    spec = (accepted or state.served).spec
+    accepted = accepted_backend(state.in_effect)
+    spec = (accepted or state.in_effect).spec
     if accepted and uses_enabled_defaults(spec.extra_options or {}):
         spec = spec.model_copy(update={"extra_options": {**(spec.extra_options or {}), **EVERYONE_ENABLED}})
     return InstalledFile(search=search_options(section_of(spec)))
@@ -68,7 +68,7 @@ async def _sought(state: DirectoryState, known: InstalledFile) -> InstalledFile:
     revision = published_revision(state)
     edit = _edit(state, known.search)
     may_cut = any(Effect.CUTS_ACCESS in edit.effects(name) for name in edit.changed)
-    if not may_cut or is_forced(state.served.metadata.annotations, revision):
+    if not may_cut or is_forced(state.in_effect.metadata.annotations, revision):
         return _as_installed(state)
     if known.published == revision and known.leavers:
         return known
@@ -85,7 +85,7 @@ async def _sought(state: DirectoryState, known: InstalledFile) -> InstalledFile:
 def _edit(state: DirectoryState, installed: Mapping[str, str]) -> OptionsEdit:
     published = published_options(state)
     connection = {name: published[name] for name in published.keys() - search_options(published).keys()}
-    return OptionsEdit({**connection, **installed}, published, state.served.spec)
+    return OptionsEdit({**connection, **installed}, published, state.in_effect.spec)
 
 
 async def _keeps_any(identity: Identity, domain: str, leavers: tuple[Leaver, ...]) -> bool:

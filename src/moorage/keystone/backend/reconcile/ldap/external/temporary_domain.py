@@ -41,14 +41,14 @@ _AFTER_PORT: Final = re.compile(r"(?<![:/])[/?].*")
 
 
 def temporary_domain_name(state: DirectoryState) -> str:
-    return f"{TEMPORARY_DOMAIN_PREFIX}{domain_id_of(state.served.metadata.uid)}"
+    return f"{TEMPORARY_DOMAIN_PREFIX}{domain_id_of(state.in_effect.metadata.uid)}"
 
 
 def edit_of(state: DirectoryState, directory: ConfigState) -> OptionsEdit:
     """Compare the stored settings with the desired ones."""
     assert directory.desired is not None
-    served, declared = section_of(directory.stored or {}), section_of(directory.desired.visible)
-    return options_edit(state.served, served, declared, directory.now)
+    in_effect, declared = section_of(directory.stored or {}), section_of(directory.desired.visible)
+    return options_edit(state.in_effect, in_effect, declared, directory.now)
 
 
 async def try_config(state: DirectoryState, identity: Identity, directory: ConfigState) -> ConfigState:
@@ -137,12 +137,12 @@ async def _nobody_left(state: DirectoryState, identity: Identity, temporary_doma
     if tried.all_disabled:  # only an unbounded list could show that the stored settings enable nobody either
         return NO_ENABLED_USER
 
-    groups = group_names(state.served.spec)
+    groups = group_names(state.in_effect.spec)
     if not groups or await _has_member(identity, temporary_domain, groups, tried):
         return ""
 
-    served = await find_user(identity, state.domain_id, tried.detail, may_list=False)
-    if served.result == UNUSABLE or await _has_member(identity, state.domain_id, groups, served):
+    in_effect = await find_user(identity, state.domain_id, tried.detail, may_list=False)
+    if in_effect.result == UNUSABLE or await _has_member(identity, state.domain_id, groups, in_effect):
         return NO_MEMBER
     return ""
 
@@ -161,9 +161,9 @@ async def try_stored_config(identity: Identity, directory: ConfigState) -> Confi
     for _ in range(2 if directory.temporary_lookup else 1):
         lookup = await find_user(identity, directory.domain, ANY_NAME, may_list=False)
         if lookup.result != UNUSABLE:
-            return replace(directory, served=Result.PASSED)
+            return replace(directory, in_effect=Result.PASSED)
 
-    return replace(directory, served=Result.FAILED)
+    return replace(directory, in_effect=Result.FAILED)
 
 
 def _isolated(desired: DesiredConfig) -> JsonObject:
